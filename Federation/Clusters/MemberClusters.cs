@@ -59,7 +59,7 @@ public sealed class MemberClusters
     /// <summary>The address with the translation of names that a cluster's entry asks for.</summary>
     public static ClusterAddress WithNames(ClusterAddress address, FederatedCluster cluster)
     {
-        address = address with { ImportedTenant = cluster.Owner is { } owner ? new TenantId(owner) : null };
+        address = address with { ImportedTenant = cluster.Owner is { } owner ? new TenantId(owner) : null, Excluded = cluster.Excluded };
         return cluster.Foreign is { } foreign ? address.Without(foreign.Topics, foreign.Groups) : address;
     }
 

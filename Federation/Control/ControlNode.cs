@@ -77,6 +77,8 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     /// <summary>Makes existing clusters tenants.</summary>
     internal Importing.TenantImports Imports { get; } = new(ledger, options);
 
+    internal Importing.ImportedClusters ImportedClusters => field ??= new(ledger, Membership, options.Clock);
+
     /// <summary>Removes mirrors and regions.</summary>
     internal Removal.RemovalRequests Removals { get; } = new(ledger, options);
 
@@ -303,7 +305,9 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
 
     /// <summary>The refusal of a region whose cluster cannot have a mirror of the topic; null if there is none.</summary>
     internal async Task<ControlOutcome?> WhyNotMirroredAsync(FederatedTopic topic, CancellationToken cancel) =>
-        (await WithoutMirrorsAsync(topic, cancel).ConfigureAwait(false)).Values.FirstOrDefault();
+        await ImportedClusters.WhyNotCopiedAsync(topic, cancel).ConfigureAwait(false) is { } why
+            ? new(FederationError.Conflict, why, null, true)
+            : (await WithoutMirrorsAsync(topic, cancel).ConfigureAwait(false)).Values.FirstOrDefault();
 
     /// <summary>
     /// Those of the topic's mirror regions whose cluster cannot have such a mirror, with their refusals. Regions that do not answer are not among them: they get their mirrors

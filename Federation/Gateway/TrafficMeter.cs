@@ -1,5 +1,7 @@
 using Federation.Core.Connections;
+using Federation.Core.Importing;
 using Federation.Core.Measurements;
+using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 
@@ -14,6 +16,9 @@ internal readonly record struct Producer(string Tenant, string Principal, Client
 /// <summary>Counts what clients write and read through a gateway, by partition. It reads only the headers of batches. The gateway owns it. Thread-safe.</summary>
 internal sealed class TrafficMeter
 {
+    // Clients choose their ids, and the control node keeps them.
+    private const int MaxClientChars = 500;
+
     // Event loops mostly count in different ones, so they do not wait for each other.
     private readonly TrafficCounts[] _counts = [.. Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(static _ => new TrafficCounts())];
 
@@ -69,6 +74,29 @@ internal sealed class TrafficMeter
             lock (counts)
             {
                 counts.Add(new(tenant, topic, topicId), partition, new(0, 0, bytes));
+            }
+        }
+    }
+
+    /// <summary>Records the member or the transactional id of a request that a coordinator has accepted.</summary>
+    public void CountClient(string tenant, IWireMessage request, IWireMessage response)
+    {
+        var key = (request, response) switch
+        {
+            (_, JoinGroupResponse joined) => GatewayClients.OfMember(joined.MemberId),
+            (HeartbeatRequest beat, _) => GatewayClients.OfMember(beat.MemberId),
+            (ConsumerGroupHeartbeatRequest beat, _) => GatewayClients.OfMember(beat.MemberId),
+            (ShareGroupHeartbeatRequest beat, _) => GatewayClients.OfMember(beat.MemberId),
+            (InitProducerIdRequest { TransactionalId: { } id }, _) => GatewayClients.OfTransaction(id),
+            (EndTxnRequest end, _) => GatewayClients.OfTransaction(end.TransactionalId),
+            _ => null,
+        };
+        if (key is { Length: <= MaxClientChars })
+        {
+            var counts = Counts;
+            lock (counts)
+            {
+                counts.Add(new(tenant, key));
             }
         }
     }

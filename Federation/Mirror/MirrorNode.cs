@@ -82,7 +82,11 @@ public sealed class MirrorNode : IAsyncDisposable
     public IReadOnlyDictionary<RegionId, (long Bytes, long Reconnects)> Mirrored() => _loops.Mirrored();
 
     /// <summary>The problems of the region's mirrors, if this process is its active control node, and the bandwidth limits that delay what this process sends.</summary>
-    public IReadOnlyList<Finding> Findings() => [.. _options.IsActive() ? MirrorChecks.Of(RegionStatus(), _options.View.Image) : [], .. _service.Limiter.Findings()];
+    public IReadOnlyList<Finding> Findings() =>
+    [
+        .. _options.IsActive() ? MirrorChecks.Of(RegionStatus(), _options.View.Image) : [], .. _service.Limiter.Findings(),
+        .. _options.OffsetProblems.Findings(_options.Clock.Monotonic),
+    ];
 
     /// <summary>Writes metrics in Prometheus' text format.</summary>
     /// <param name="labels">Put into every metric, as `node="eu"`; empty for none.</param>

@@ -64,6 +64,9 @@ public sealed record MirrorOptions
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
+    /// <summary>Copies of these options share them.</summary>
+    internal Groups.OffsetProblems OffsetProblems { get; } = new();
+
     /// <summary>Windows, intervals and back-offs.</summary>
     public MirrorSettings Settings { get; init; } = new();
 

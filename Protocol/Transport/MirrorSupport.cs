@@ -1,5 +1,6 @@
 using System.Net;
 using Protocol.Transport.Clusters;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Protocol.Transport;
@@ -25,6 +26,13 @@ public static class MirrorSupport
     public static Task<bool> AskAsync(string host, int port, string clientId, CancellationToken cancel) =>
         AskAsync(ClusterAddress.OfProcess([]), new DnsEndPoint(host, port), clientId, cancel);
 
+    /// <summary>
+    /// Whether a broker lists an API that Apache Kafka has and Federation's brokers lack. It must get no private request, because it logs
+    /// a stack trace for each. Other brokers show their kind only by closing the connection.
+    /// </summary>
+    internal static bool IsApacheKafka(ApiVersionsResponse versions) =>
+        versions.ApiKeys.Exists(static api => api.ApiKey == (short)ApiKey.CreateDelegationToken);
+
     private static async Task<bool> AnswersAsync(DnsEndPoint broker, FrameClientOptions options, CancellationToken cancel)
     {
         var client = await FrameClient.ConnectAsync(broker.Host, broker.Port, options, cancel).ConfigureAwait(false);
@@ -32,6 +40,11 @@ public static class MirrorSupport
         {
             // Every broker answers this. A proxy accepts connections also while the broker behind it is down, and then closes them.
             using var versions = await client.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), 0, cancel).ConfigureAwait(false);
+            if (IsApacheKafka(versions.Message))
+            {
+                return false;
+            }
+
             try
             {
                 // Without partitions, the request changes nothing.

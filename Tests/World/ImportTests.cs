@@ -41,6 +41,21 @@ public sealed class ImportTests : IAsyncDisposable
         await admin.DeleteAclsAsync([denial.ToFilter()]);
         await Wait.UntilAsync(async () => (await ImportAsync("--dry-run")).Errors.Contains("The brokers set super.users", StringComparison.Ordinal), () => "the dry run does not work");
 
+        denial = Binding("federation", ResourceType.Topic, "payments", AclOperation.All, AclPermissionType.Deny);
+        await admin.CreateAclsAsync([denial]);
+        await Wait.UntilAsync(
+            async () => (await ImportAsync("--dry-run")).Errors.Contains("on topic payments]", StringComparison.Ordinal),
+            () => "the missing right is not reported");
+        Assert.Equal(0, (await ImportAsync("--dry-run", "--exclude", "pay*")).ExitCode);
+        await admin.DeleteAclsAsync([denial.ToFilter()]);
+
+        // So the group's offset reaches the mirror by OffsetFetch.
+        await admin.CreateAclsAsync(
+            [Binding("federation", ResourceType.Topic, "__consumer_offsets", AclOperation.Read, AclPermissionType.Deny)]);
+        await Wait.UntilAsync(
+            async () => (await ImportAsync("--dry-run")).Errors.Contains("__consumer_offsets", StringComparison.Ordinal),
+            () => "the missing right is not reported");
+
         using var running = Consumer(Direct("billing"));
         running.Commit(await ReadAsync(running, 0));
         var (member, before) = (running.MemberId, await DescribeAsync(admin, kafka));
@@ -60,6 +75,7 @@ public sealed class ImportTests : IAsyncDisposable
             () => federation.Output);
         Assert.Equal(before, await WithoutLinkAsync());
         Assert.Equal(member, Assert.Single((await admin.DescribeConsumerGroupsAsync(["billing"])).ConsumerGroupDescriptions[0].Members).ConsumerId);
+        Assert.Contains("group billing: client ", await federation.FedAsync("us", "tenant", "show", "legacy"), StringComparison.Ordinal);
         running.Close();
 
         ClientConfig Through(string region, string name) =>
@@ -75,6 +91,8 @@ public sealed class ImportTests : IAsyncDisposable
         foreach (var region in (string[])["eu", "us"])
         {
             using var consumer = Consumer(Through(region, "billing"));
+            await Wait.UntilAsync(
+                () => Task.Run(() => consumer.Committed([Orders], Wait.Limit)[0].Offset.Value == 1), () => "the offset is not copied");
             await ReadAsync(consumer, 1);
             await ReadAsync(consumer, 2);
             consumer.Close();
@@ -84,6 +102,7 @@ public sealed class ImportTests : IAsyncDisposable
         await federation.FedAsync("us", "tenant", "delete", "legacy", "--yes");
         await federation.FedAsync("us", "cluster", "remove", "old");
         Assert.Equal(before, await WithoutLinkAsync());
+        Assert.DoesNotContain("InvalidRequest", await File.ReadAllTextAsync(Path.Combine(_folder, "1.log")), StringComparison.Ordinal);
 
         // With mirrors, the link stores its progress in a group of its own.
         async Task<string[]> WithoutLinkAsync() => Array.FindAll(await DescribeAsync(admin, kafka), static line => line != Protocol.Wire.InternalGroups.FollowerOf("us"));

@@ -239,7 +239,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             {
                 records.Add(new GroupRecord.OffsetStored(
                     command.GroupId, offset.Topic, offset.Partition,
-                    new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs, -1, offset.TopicId)
+                    new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", order.LatestMs, -1, offset.TopicId)
                     {
                         Share = isShare ? ShareState.After(present?.Share, now) : null, FencingEpoch = order.FencingEpoch,
                     }));

@@ -18,7 +18,8 @@ internal static class TenantCommands
         tenant.Add(List());
         tenant.Add(new Command("show", "One tenant with its credentials, and the last day on which each principal used it") { Name }.Does(async (client, parsed, format, cancel) =>
         {
-            var (found, code) = await client.GetAsync(WithUses(parsed.GetValue(Name)!), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+            var path = $"{WithUses(parsed.GetValue(Name)!)}&direct=true";
+            var (found, code) = await client.GetAsync(path, TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
             var setUp = format == Output.Table ? await SetUpAsync(client, found, cancel).ConfigureAwait(false) : null;
             Output.Print(found, TenantJson.Default.TenantResource, format, ["FIELD", "VALUE"], [.. Fields(found), .. setUp is null ? Array.Empty<string[]>() : [["set-up", setUp]]]);
             return code;
@@ -280,7 +281,13 @@ internal static class TenantCommands
         .. (tenant.Stored ?? []).Select(static stored => new[] { $"stored in {stored.Region}", $"{stored.Text}, the quota for each region" }),
         .. tenant.Credentials.Select(c => new[] { "credential", $"{c.Name}: user name {c.Username}, principal User:{c.Principal}" }),
         .. tenant.Uses is { } uses ? Fields(uses, tenant.Credentials) : [],
+        .. tenant.Direct is { } direct ? Fields(direct) : [],
     ];
+
+    private static IEnumerable<string[]> Fields(DirectClientList direct) => direct.Clients
+        .Select(static client => $"{client.Kind} {client.Name}: {client.Details}")
+        .Concat(direct.Problem is { } problem ? [$"unknown: {problem}"] : []).DefaultIfEmpty("none found")
+        .Select(static text => new[] { "bypasses gateways", Records.TerminalText.Of(text) });
 
     private static IEnumerable<string[]> Fields(TenantUsesResource uses, CredentialResource[] credentials) =>
     [

@@ -25,17 +25,22 @@ internal static class TenantImportCommand
         };
         var allowEveryone = new Option<bool>("--allow-everyone-if-no-acl-found") { Description = "The brokers have this setting: resources without ACLs stay open to all principals" };
         var folder = new Option<string?>("--credentials") { Description = "Folder for the new credentials, one file each, for `fed client-config` (default: NAME-credentials)" };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Only show the plan" };
+        var exclude = new Option<string[]>("--exclude")
+        {
+            Description = "Topics that stay out of the tenant, with * and ?; group:NAME for groups and transactional ids. Repeatable",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Only show the plan, missing rights, and what cannot be copied" };
         const string Description = "Makes a whole Kafka cluster one tenant, with its names, offsets, ACLs and quotas. Changes nothing on the cluster. If interrupted, run it again to continue";
         return new Command("import", Description)
         {
-            name, cluster, region, mirrors, superUsers, allowEveryone, folder, dryRun,
+            name, cluster, region, mirrors, superUsers, allowEveryone, exclude, folder, dryRun,
         }.Does(async (client, parsed, format, cancel) =>
         {
             var body = new ImportTenantBody
             {
                 Name = parsed.GetValue(name), Cluster = parsed.GetValue(cluster), Region = parsed.GetValue(region), SuperUsers = parsed.GetValue(superUsers),
                 AllowEveryoneIfNoAclFound = parsed.GetValue(allowEveryone), DryRun = parsed.GetValue(dryRun),
+                Exclude = parsed.GetValue(exclude) is { Length: > 0 } patterns ? patterns : null,
                 MirrorClusters = parsed.GetValue(mirrors) is { Length: > 0 } lists
                     ? [.. lists.SelectMany(static list => list.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries))] : null,
             };
@@ -55,6 +60,11 @@ internal static class TenantImportCommand
             }
 
             Say(parsed, Summary(import, body.DryRun));
+            if (import.Refusal is { } refusal)
+            {
+                throw new CliException(TerminalText.Of($"the import would be refused: {refusal}"), ExitCode.Conflict);
+            }
+
             if (!body.DryRun)
             {
                 await SaveCredentialsAsync(client, parsed, import, path, cancel).ConfigureAwait(false);

@@ -27,7 +27,12 @@ internal static class TenantMoveCommands
         Description = "In a move back to Apache Kafka, delete those old topics that cannot be continued",
     };
 
-    private static readonly Option[] Options = [Replace, ReplaceOutdated, KeepOld, Abort, CommitWait, MaxPause, Watch];
+    private static readonly Option<bool> TargetDefaults = new("--target-defaults")
+    {
+        Description = "Use the target's auto.create.topics.enable and num.partitions instead of the tenant's present ones",
+    };
+
+    private static readonly Option[] Options = [Replace, ReplaceOutdated, KeepOld, TargetDefaults, Abort, CommitWait, MaxPause, Watch];
 
     /// <summary>Adds the options of moves to a command.</summary>
     public static Command WithOptions(Command command)
@@ -161,6 +166,7 @@ internal static class TenantMoveCommands
     {
         var body = wanted with
         {
+            TargetDefaults = parsed.GetValue(TargetDefaults) ? true : null,
             Replace = parsed.GetValue(Replace), KeepOld = parsed.GetValue(KeepOld), AbortTransactions = parsed.GetValue(Abort),
             ReplaceOutdated = parsed.GetValue(ReplaceOutdated) ? true : null,
             CommitWaitMs = parsed.GetValue(CommitWait), MaxPauseMs = parsed.GetValue(MaxPause), WatchMs = parsed.GetValue(Watch),

@@ -89,7 +89,9 @@ internal sealed class ClusterCheck(string name, ClusterAddress address, ClusterA
         if (facts.Kind == ClusterKind.ApacheKafka && await MissingPermissionsAsync(calls, cancel).ConfigureAwait(false) is { Count: > 0 } missing)
         {
             throw BrokerFailure.Denied(
-                $"the credential lacks permissions: {string.Join(", ", missing)}. It needs all operations on the cluster and on all topics, groups and transactional ids");
+                $"the credential lacks permissions: {string.Join(", ", missing)}. "
+                + "It needs all operations on the cluster and on all topics, groups and transactional ids. "
+                + Core.Importing.ClusterRights.Caution);
         }
 
         return facts with

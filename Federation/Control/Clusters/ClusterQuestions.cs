@@ -12,7 +12,9 @@ internal static class ClusterQuestions
         MeasureCall.CheckCluster check => new() { Clusters = [await CheckAsync(clusters, check, cancel).ConfigureAwait(false)] },
         MeasureCall.ReadContents { Cluster: var cluster } read => new()
         {
-            Contents = await ContentsReader.ReadAsync(clusters.Members.AddressOf(cluster), cluster.Kind, new(read.Tenant), clusters.Clock, cancel).ConfigureAwait(false),
+            Contents = await ContentsReader.ReadAsync(
+                clusters.Members.AddressOf(cluster) with { Excluded = cluster.Excluded }, cluster.Kind, new(read.Tenant),
+                clusters.Clock, cancel).ConfigureAwait(false),
         },
         MeasureCall.ReadClusters { Name: { } name, IsPing: true } =>
             new() { Clusters = [new(name, await clusters.Named(name).Ping.WhySilentAsync(cancel).ConfigureAwait(false))] },

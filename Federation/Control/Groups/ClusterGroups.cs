@@ -121,7 +121,10 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
         [
             .. reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Members.Select(member => (group.GroupId, new GroupMember(
                 member.MemberId, member.GroupInstanceId, member.ClientId, GroupType.Classic,
-                group is { GroupState: Stable, ProtocolType: "consumer" } ? AssignmentOf(group.GroupId, member.MemberAssignment) : null)))),
+                group is { GroupState: Stable, ProtocolType: "consumer" } ? AssignmentOf(group.GroupId, member.MemberAssignment) : null)
+            {
+                Host = member.ClientHost,
+            }))),
         ];
     }
 
@@ -134,7 +137,11 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
             .. reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Members.Select(member => (group.GroupId, new GroupMember(
                 member.MemberId, member.InstanceId, member.ClientId, member.MemberType == ClassicMember ? GroupType.Classic : GroupType.Consumer,
                 group.GroupState != Stable && member.Assignment.TopicPartitions.Count == 0 ? null
-                    : [.. member.Assignment.TopicPartitions.SelectMany(static topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))])))),
+                    : [.. member.Assignment.TopicPartitions.SelectMany(
+                        static topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))])
+            {
+                Host = member.ClientHost,
+            }))),
         ];
     }
 
@@ -148,7 +155,7 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
                 member => (group.GroupId, new GroupMember(
                     member.MemberId, InstanceId: null, member.ClientId, GroupType.Share, Assigned: null)
                 {
-                    Subscribed = member.SubscribedTopicNames,
+                    Subscribed = member.SubscribedTopicNames, Host = member.ClientHost,
                 }))),
         ];
     }

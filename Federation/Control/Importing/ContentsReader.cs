@@ -32,8 +32,16 @@ internal sealed class ContentsReader
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            return await ControlClients.For(cluster with { ImportedTenant = null }, clock)
-                .UseAsync(calls => calls.WithAnyBrokerAsync(() => new ContentsReader(calls, both.Token).ReadAsync(kind, new(tenant)))).ConfigureAwait(false);
+            var imported = cluster with { ImportedTenant = tenant };
+            var contents = await ControlClients.For(cluster with { ImportedTenant = null }, clock)
+                .UseAsync(calls => calls.WithAnyBrokerAsync(() => new ContentsReader(calls, both.Token).ReadAsync(kind, imported.Names!)))
+                .ConfigureAwait(false);
+            Task<ClusterContents> SurveyAsync(ClusterClient calls) =>
+                calls.RunAsync<ClusterContents>((machine, result) => new ImportSurvey(machine, tenant).Run(contents, result), both.Token);
+
+            // Idle connections would translate names with the exclusions of an earlier dry run.
+            var own = new ClusterConnector(imported, ControlClients.ClientId, clock.Provider);
+            return kind == ClusterKind.Federation ? contents : await own.UseAsync(SurveyAsync).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not IOException && BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
@@ -59,6 +67,7 @@ internal sealed class ContentsReader
         var groups = await Task.WhenAll(brokers.Select(broker => GroupsAsync(broker.Address))).ConfigureAwait(false);
         var contents = new ClusterContents(brokers.Count)
         {
+            Excluded = names.Excluded,
             Topics =
             [
                 .. metadata.Topics.Where(static topic => topic is { IsInternal: false, Name: not null }).Select(topic =>
@@ -110,11 +119,7 @@ internal sealed class ContentsReader
     /// <summary>Null if the cluster has no authorizer.</summary>
     private async Task<List<Acl>?> AclsAsync()
     {
-        var all = new DescribeAclsRequest
-        {
-            ResourceTypeFilter = (sbyte)AclResource.Any, ResourceNameFilter = null, PatternTypeFilter = (sbyte)AclPattern.Any, PrincipalFilter = null, HostFilter = null,
-            Operation = (sbyte)AclOperation.Any, PermissionType = (sbyte)AclPermission.Any,
-        };
+        var all = ClusterRights.AllAcls();
         var answer = await _calls.AskAsync<DescribeAclsRequest, DescribeAclsResponse>(all, maxVersion: 3, _cancel).ConfigureAwait(false);
         if ((ErrorCode)answer.ErrorCode == ErrorCode.SecurityDisabled)
         {

@@ -8,6 +8,7 @@ using Federation.Core.Homes;
 using Federation.Core.Importing;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Importing;
@@ -29,7 +30,8 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
         var present = Imported(image, cluster, tenant);
         var owned = Preview(image, cluster, tenant, body.MirrorClusters ?? [], isImported: present is not null);
         var ids = new HashSet<string?>();
-        var contents = Without(owned.Foreign, await ReadAsync(cluster, tenant, ids, cancel).ConfigureAwait(false));
+        var wanted = cluster with { Excluded = ExcludedBy(body, present is null ? null : cluster) };
+        var contents = Without(owned.Foreign, await ReadAsync(wanted, tenant, ids, cancel).ConfigureAwait(false));
         var mirrors = new List<MirrorClusterPlan>();
         foreach (var other in (body.MirrorClusters ?? []).Distinct().Select(name => image.FindCluster(name)!))
         {
@@ -37,10 +39,19 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
         }
 
         var plan = ImportPlan.Of(tenant, cluster.Name, contents, settings, present);
+        var refusal = present is null ? ImportExclusions.WhyRefused(tenant, wanted.Excluded, contents) ?? contents.WhyHidden : null;
+        if (refusal is not null && !body.DryRun)
+        {
+            throw RefusedException.Conflict(refusal);
+        }
+
         if (present is null)
         {
             var import = plan.Command with { MirrorClusters = mirrors.ConvertAll(static mirror => mirror.Command) };
             await ExecuteAsync(import, body.DryRun, cancel).ConfigureAwait(false);
+
+            // A control leader of an earlier release ignores the exclusions.
+            _ = ExcludedBy(body, ImportRules.OriginOf(ledger.Image, tenant));
         }
 
         // Also after a new import: a control leader of an earlier release ignores its mirror clusters.
@@ -57,6 +68,7 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
             State = present is not null ? "unchanged" : body.DryRun ? "planned" : "imported",
             Topics = [.. plan.Topics.Select(static topic => new ImportedTopic(topic.Name, topic.Partitions))],
             Groups = [.. plan.Groups],
+            Refusal = refusal,
             Acls = AclEndpoints.ListOf(plan.Command.Acls).Acls,
             Quotas =
             [
@@ -80,6 +92,19 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
 
     private static ClusterContents Without(ForeignNames? foreign, ClusterContents contents) =>
         contents with { Topics = [.. contents.Topics.ExceptBy(foreign?.Topics ?? [], static topic => topic.Name)] };
+
+    /// <param name="imported">The cluster, if the import is repeated.</param>
+    private static string? ExcludedBy(ImportTenantBody body, FederatedCluster? imported)
+    {
+        var list = ExcludedNames.ListOf(body.Exclude ?? []) ?? imported?.Excluded;
+        if (new ExcludedNames(list).WhyInvalid() is { } why)
+        {
+            throw RefusedException.Invalid(why);
+        }
+
+        return imported is null || imported.Excluded == list ? list : throw RefusedException.Conflict(
+            $"the import of {imported.Name} has excluded {imported.Excluded ?? "nothing"}. To change that, undo the import and repeat it");
+    }
 
     /// <summary>As in Kafka's setting, semicolons separate principals: their names may have commas.</summary>
     private static AuthorizerSettings SettingsOf(ImportTenantBody body)

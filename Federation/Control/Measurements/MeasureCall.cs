@@ -30,6 +30,9 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(ReadClusters), "readClusters")]
 [JsonDerivedType(typeof(CheckCluster), "checkCluster")]
 [JsonDerivedType(typeof(ReadContents), "readContents")]
+[JsonDerivedType(typeof(ReadPassedClients), "readPassedClients")]
+[JsonDerivedType(typeof(FindDirectClients), "findDirectClients")]
+[JsonDerivedType(typeof(FindOldFormats), "findOldFormats")]
 [JsonDerivedType(typeof(PlanTenantMove), "planTenantMove")]
 [JsonDerivedType(typeof(ReadTenantMoves), "readTenantMoves")]
 [JsonDerivedType(typeof(CheckOffsetLimits), "checkOffsetLimits")]
@@ -89,6 +92,15 @@ public abstract record MeasureCall
     /// <summary>Returns <see cref="MeasureAnswer.Contents"/> instead: what a cluster has that is to become a tenant.</summary>
     public sealed record ReadContents(FederatedCluster Cluster, string Tenant) : OfClusters;
 
+    /// <summary>Returns <see cref="MeasureAnswer.Passed"/>.</summary>
+    public sealed record ReadPassedClients(string Tenant) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.DirectClients"/>: the cluster's clients without those of all regions' gateways.</summary>
+    public sealed record FindDirectClients(string Tenant, string Cluster, Core.Importing.PassedClients Passed) : OfTenantMoves;
+
+    /// <summary>Returns <see cref="MeasureAnswer.HasOldFormats"/> for a topic's qualified name.</summary>
+    public sealed record FindOldFormats(string Topic, string Cluster) : OfTenantMoves;
+
     /// <summary>About the moves of tenants between the region's clusters.</summary>
     public abstract record OfTenantMoves : MeasureCall;
 
@@ -138,6 +150,13 @@ public sealed record MeasureAnswer
     public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
 
     public Core.Importing.ClusterContents? Contents { get; init; }
+
+    public Core.Importing.PassedClients? Passed { get; init; }
+
+    public IReadOnlyList<DirectClient>? DirectClients { get; init; }
+
+    /// <summary>Whether records in the formats before Kafka 0.11 were found.</summary>
+    public bool HasOldFormats { get; init; }
 
     public RegionSettings? Settings { get; init; }
 

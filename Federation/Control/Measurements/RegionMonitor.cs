@@ -2,6 +2,7 @@ using Federation.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Health;
 using Federation.Core.Homes;
+using Federation.Core.Importing;
 using Federation.Core.Measurements;
 using Hosting;
 using Kernel.Ids;
@@ -23,13 +24,14 @@ public sealed class RegionMonitor : IAsyncDisposable
     private readonly ClusterWorkers<ClusterMonitor> _clusters;
     private readonly BackgroundLoop _linkLoop;
     private readonly LinkWatch _links = new();
+    private readonly GatewayClients _passed;
     private readonly Lock _gate = new();
 
     /// <summary>Starts to measure, and to answer the region's requests. Disposing it stops that.</summary>
     /// <param name="loggerOf">Returns the logger for a part of the work on a cluster.</param>
     public RegionMonitor(LocalRegion region, IFederationView ledger, Clock clock, Func<MemberCluster, string, ILogger> loggerOf)
     {
-        (_region, _ledger, _clock) = (region, ledger, clock);
+        (_region, _ledger, _clock, _passed) = (region, ledger, clock, new(clock.Monotonic));
         _clusters = new(region.Clusters.Members, cluster => new(region, cluster, clock, loggerOf(cluster, "groups"), loggerOf(cluster, "measurements")));
         _linkLoop = new("measuring the links", RetryAfter, clock, loggerOf(region.Clusters.Members.Default, "measurements"));
         _linkLoop.Start(_ => Task.FromResult(SampleLinks()));
@@ -61,6 +63,19 @@ public sealed class RegionMonitor : IAsyncDisposable
     internal async Task<MeasureAnswer> AnswerAsync(MeasureCall call, CancellationToken cancel)
     {
         var (image, clusters) = (_ledger.Image, _clusters.All);
+        lock (_gate)
+        {
+            if (call is MeasureCall.ReadPassedClients asked)
+            {
+                return new() { Passed = _passed.Of(asked.Tenant, _clock.Monotonic) };
+            }
+
+            if (call is MeasureCall.NoteTraffic note)
+            {
+                _passed.Add(note.Report, image.Clusters.Values.Select(static cluster => cluster.Owner).ToHashSet(), _clock.Monotonic);
+            }
+        }
+
         var answer = clusters is [var only] ? await only.Worker.AnswerAsync(call, cancel).ConfigureAwait(false)
             : Join(await Task.WhenAll(clusters
                 .Select(one => (one.Cluster, one.Worker, Call: PartOf(call, tenant => image.PlacementOf(_region.Region, tenant) == one.Cluster.Name))).Where(static one => one.Call is not null)

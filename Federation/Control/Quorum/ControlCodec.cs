@@ -53,6 +53,8 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.TopicLeaving { KeptIn: not null } or FederationRecord.TenantStateChanged { KeptIn: not null } => Guarantees,
         FederationRecord.BundleSet => Bundles,
         FederationRecord.TransactionAwaited or FederationRecord.HomeFenced { RaisesStart: true } => Guarantees,
+        FederationRecord.ClusterImported { Excluded: not null } => Guarantees,
+        FederationRecord.TenantMoveBegun { Options.NewTopics: not null } => Guarantees,
         FederationRecord.GroupChanged => Groups,
         FederationRecord.TenantMoveBegun { Options.Continues: true } => Guarantees,
         FederationRecord.CopyTakenOver or FederationRecord.SettingsChanged { Defaults: not null } => Guarantees,

@@ -49,7 +49,7 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         };
         if (body.TakeOver is true)
         {
-            return body.Cluster is null || options != usual
+            return body.Cluster is null || options != usual || body.TargetDefaults is true
                 ? throw RefusedException.Invalid("a take-over needs a cluster, and has no options")
                 : await TakeOverAsync(tenant, to, body.DryRun, cancel).ConfigureAwait(false);
         }
@@ -70,6 +70,11 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         if (answer.Outlook is not { Refusal: null } outlook)
         {
             throw answer.Outlook is { Refusal: { } why } ? RefusedException.Conflict(why) : RefusedException.Unavailable($"{region} cannot check the move: {answer.Problem}");
+        }
+
+        if (body.TargetDefaults is not true && outlook.NewTopics is { } kept && kept.Cluster != to)
+        {
+            (options, outlook) = (options with { NewTopics = kept }, outlook with { Notes = [.. outlook.Notes, kept.Describe()] });
         }
 
         var move = new TenantMoveResource(tenant, region.Name, image.PlacementOf(region, tenant), to, "planned");

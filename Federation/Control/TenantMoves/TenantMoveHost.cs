@@ -7,12 +7,14 @@ using Federation.Control.Regions;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Health;
 using Federation.Core.Homes;
+using Federation.Core.Importing;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
 using Federation.Core.TenantMoves;
 using Hosting;
 using Microsoft.Extensions.Logging;
+using Protocol.Contracts.Control;
 
 namespace Federation.Control.TenantMoves;
 
@@ -129,6 +131,16 @@ public sealed class TenantMoveHost : IAsyncDisposable
                 var from = machine.Image.PlacementOf(_region.Region, tenant);
                 var takeOver = TakeOver.Plan(machine, new(tenant), from, cluster, outlook => result(new() { Outlook = outlook }));
                 yield return RegionCall.All.One(takeOver);
+                break;
+            case MeasureCall.FindDirectClients(var tenant, var cluster, var passed):
+                var direct = new DirectClients(machine, _region.Region, new(tenant), passed);
+                yield return RegionCall.All.One(direct.Find()) with { Cluster = cluster };
+                result(new() { DirectClients = [.. direct.Found.Select(static one => new DirectClient(one.Kind, one.Name, one.Details))] });
+                break;
+            case MeasureCall.FindOldFormats(var topic, var cluster):
+                var search = new OldFormatSearch(machine);
+                yield return RegionCall.All.One(search.Run([topic])) with { Cluster = cluster };
+                result(new() { HasOldFormats = search.Found.Count > 0 });
                 break;
             case MeasureCall.ReadSettings(var topics):
                 yield return RegionCall.All.One(_groups.Answer(machine.Image, topics, settings => result(new() { Settings = settings })));

@@ -20,9 +20,16 @@ internal static class TenantEndpoints
             var (items, page) = new ListQuery(limit, offset, search).Take(tenants.All().Where(tenant => caller.Sees(tenant.Name)), static tenant => tenant.Name);
             return Results.Json(new TenantList(items) { Page = page }, TenantJson.Default.TenantList);
         }).Produces<TenantList>().For(Scope.Filtered);
-        app.MapMethods("/v1/tenants/{tenant}", Reads.Methods, async (string tenant, bool? uses, CancellationToken cancel) => tenants.Find(tenant) is { } found
+        app.MapMethods("/v1/tenants/{tenant}", Reads.Methods, async (string tenant, bool? uses, bool? direct, CancellationToken cancel) =>
+            tenants.Find(tenant) is { } found
             ? Results.Json(
-                found with { Stored = await control.StoredAsync(tenant, cancel).ConfigureAwait(false), Uses = uses == true ? tenants.UsesOf(tenant) : null },
+                found with
+                {
+                    Stored = await control.StoredAsync(tenant, cancel).ConfigureAwait(false),
+                    Uses = uses == true ? tenants.UsesOf(tenant) : null,
+                    Direct = direct is true ? await control.ImportedClusters.DirectClientsAsync(tenant, cancel).ConfigureAwait(false)
+                        : null,
+                },
                 TenantJson.Default.TenantResource)
             : NoTenant(tenant)).Produces<TenantResource>().For(Scope.Tenant);
         app.MapMethods("/v1/tenants/{tenant}/clients", Reads.Methods, async (string tenant, CancellationToken cancel) => tenants.Find(tenant) is not null

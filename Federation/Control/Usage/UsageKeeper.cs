@@ -137,7 +137,7 @@ public sealed class UsageKeeper : IAsyncDisposable
     {
         try
         {
-            if (report.Partitions.Count > 0 && _options.PeerOf(_options.Region) is { } control)
+            if (report.Partitions.Count + report.Passed.Count > 0 && _options.PeerOf(_options.Region) is { } control)
             {
                 await control.MeasureAsync(new MeasureCall.NoteTraffic(report), cancel).ConfigureAwait(false);
             }

@@ -55,7 +55,7 @@ public sealed class ImportedCommits
             return (null, false);
         }
 
-        var lowered = commit with { Offset = Math.Min(commit.Offset, end) };
+        var lowered = commit with { Offset = Math.Min(commit.Offset, end), CommittedMs = commit.Order.LatestMs };
         var isSame = stored is not null && (stored.CommittedMs, stored.Offset) == (lowered.CommittedMs, lowered.Offset);
         return (end < 0 || isSame ? null : lowered, end < commit.Offset);
     }

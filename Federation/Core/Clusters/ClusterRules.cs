@@ -84,12 +84,12 @@ public static class ClusterRules
             FederationRecord.ClusterStateChanged changed => With(image, cluster with { State = changed.State }),
             FederationRecord.ClusterImported imported => With(image, cluster with
             {
-                Owner = imported.Tenant, State = ClusterState.Active, IsForMirrors = imported.IsForMirrors,
+                Owner = imported.Tenant, State = ClusterState.Active, IsForMirrors = imported.IsForMirrors, Excluded = imported.Excluded,
                 Foreign = imported.Foreign is { } foreign ? foreign with { Version = image.Version } : null,
             }),
             FederationRecord.ClusterReleased => With(
                 TenantMoves.TenantMoveRules.Without(image, cluster.Name),
-                cluster with { Owner = null, State = ClusterState.Draining, IsForMirrors = false, Foreign = null }),
+                cluster with { Owner = null, State = ClusterState.Draining, IsForMirrors = false, Foreign = null, Excluded = null }),
             FederationRecord.ClusterNoted noted => With(image, cluster with { Kind = noted.ClusterKind, ClusterId = noted.ClusterId, Load = noted.Load }),
             FederationRecord.TenantPlaced placed => TenantPlacements.Apply(image, placed),
             _ => image,

@@ -22,6 +22,9 @@ public sealed record GroupMember(string Id, string? InstanceId, string ClientId,
 {
     /// <summary>The topics that a member of a share group subscribes to; null for other members.</summary>
     public IReadOnlyList<string>? Subscribed { get; init; }
+
+    /// <summary>The address from which the broker has its connection.</summary>
+    internal string? Host { get; init; }
 }
 
 /// <summary>A group's committed offset in a partition, or the start offset of a share group; -1 if it has none.</summary>

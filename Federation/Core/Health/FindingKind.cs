@@ -89,6 +89,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind MirrorRefused = new(
         "mirror-refused", Severity.Critical, "Remove the reason for which the mirror's cluster refuses, and delete nothing. The mirror then continues by itself.");
     public static readonly FindingKind MirrorUnsupported = new("mirror-unsupported", Severity.Warning, "Add a mirror in a region with Federation's brokers.");
+    public static readonly FindingKind OffsetsNotCopied = new(
+        "offsets-not-copied", Severity.Warning, "Give the federation's user Read on the groups and their topics, or repair the brokers.");
     public static readonly FindingKind MirrorMissing = new(
         "mirror-missing",
         Severity.Critical,

@@ -80,6 +80,9 @@ public sealed record FederatedCluster(string Name, RegionId Region, int Incarnat
     /// <summary>What is not the <see cref="Owner"/>'s; null for nothing.</summary>
     public Clusters.ForeignNames? Foreign { get; init; }
 
+    /// <summary>What the operator has excluded from the import, as a list of <see cref="ExcludedNames"/>; null for nothing.</summary>
+    public string? Excluded { get; init; }
+
     public ClusterLoad Load { get; init; } = ClusterLoad.Unknown;
 
     /// <summary>How many tenants it has, without deleted ones. They are counted only while the region has several clusters.</summary>
@@ -97,7 +100,7 @@ public sealed record FederatedCluster(string Name, RegionId Region, int Incarnat
     /// <summary>Whether connections that were made for this entry also serve another one.</summary>
     public bool IsReachedAs(FederatedCluster other) =>
         (Name, Slot, Credentials, Owner) == (other.Name, other.Slot, other.Credentials, other.Owner)
-        && Foreign?.Version == other.Foreign?.Version && Addresses.SequenceEqual(other.Addresses);
+        && Excluded == other.Excluded && Foreign?.Version == other.Foreign?.Version && Addresses.SequenceEqual(other.Addresses);
 
     /// <summary>Adds to a decision that this cluster has lost data.</summary>
     internal Decision<FederationRecord, FederationReply> HasLostData(Decision<FederationRecord, FederationReply> decision) =>

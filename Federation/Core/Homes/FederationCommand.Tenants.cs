@@ -50,6 +50,9 @@ public abstract partial record FederationCommand
     {
         /// <summary>The tenant's own clusters in other regions.</summary>
         public IReadOnlyList<AddMirrorCluster> MirrorClusters { get; init; } = [];
+
+        /// <inheritdoc cref="FederatedCluster.Excluded"/>
+        public string? Excluded { get; init; }
     }
 
     /// <summary>Changes a tenant's regions or plan. Clients are disconnected in regions that the tenant may no longer use. Changing the plan does not change the limits.</summary>

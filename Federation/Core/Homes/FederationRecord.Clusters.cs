@@ -34,6 +34,10 @@ public abstract partial record FederationRecord
 
         /// <summary>See <see cref="FederatedCluster.Foreign"/>. A default cluster and a mirror cluster always have a value.</summary>
         public Clusters.ForeignNames? Foreign { get; init; }
+
+        /// <inheritdoc cref="FederatedCluster.Excluded"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public string? Excluded { get; init; }
     }
 
     /// <summary>An imported cluster belongs to no tenant any more. It still has its topics, so it gets no new tenants.</summary>

@@ -30,6 +30,15 @@ public sealed record ClusterContents(int Brokers)
 
     /// <summary>What the cluster has no API for, such as "quotas".</summary>
     public IReadOnlyList<string> Unlisted { get; init; } = [];
+
+    /// <summary>The list of <see cref="Kernel.Ids.ExcludedNames"/> with which the cluster was read.</summary>
+    public string? Excluded { get; init; }
+
+    /// <summary>What cannot be seen, mirrored, moved or moved back.</summary>
+    public IReadOnlyList<ImportNote> Obstacles { get; init; } = [];
+
+    /// <summary>Why the tenant would lack some of the cluster's topics or groups; null if it would have all.</summary>
+    public string? WhyHidden { get; init; }
 }
 
 /// <summary>A topic of a cluster that is to be imported.</summary>

@@ -2,6 +2,7 @@ using Federation.Core.Homes;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
+using Kernel.Ids;
 
 namespace Federation.Core.Importing;
 
@@ -32,6 +33,7 @@ public sealed record ImportPlan(
         }
 
         NoteNames(tenant, contents, notes);
+        ImportExclusions.Note(contents, notes);
         var command = new FederationCommand.ImportTenant(tenant, cluster, new AclImport(tenant, settings, notes).Plan(contents), QuotaImport.Plan(tenant, contents, notes));
         if (present is not null && command.Acls.Count(acl => !present.Acls.All.Contains(acl)) is > 0 and var missing)
         {
@@ -42,11 +44,11 @@ public sealed record ImportPlan(
 
         var credentials = CredentialsFor(command, contents.ScramUsers.Concat(settings.SuperUsers.Select(UserOf)), present, notes);
         return new(
-            command,
+            command with { Excluded = contents.Excluded },
             [.. contents.Topics.Where(static topic => !topic.IsReserved).OrderBy(static topic => topic.Name, StringComparer.Ordinal)],
             [.. contents.Groups.Where(static group => !group.IsReserved).Select(static group => group.Name).Distinct().Order(StringComparer.Ordinal)],
             credentials,
-            notes.ToList());
+            [.. notes.ToList(), .. contents.Obstacles]);
     }
 
     private static string UserOf(string principal) => principal[Acl.UserPrefix.Length..];
@@ -56,7 +58,8 @@ public sealed record ImportPlan(
         const string Reserved = "Clients of the gateways do not see these, because their names are reserved.";
         const string Rename = "They stay on the cluster, and are neither mirrored nor moved. If applications use them, rename them.";
         var most = new TenantNames(new(tenant)).MaxTopicChars;
-        foreach (var topic in contents.Topics)
+        var excluded = new ExcludedNames(contents.Excluded);
+        foreach (var topic in contents.Topics.Where(topic => !excluded.Contains(topic.Name, isTopic: true)))
         {
             var subject = $"topic {topic.Name}";
             if (topic.Name == FederatedTopic.SchemaLogName)
@@ -77,7 +80,7 @@ public sealed record ImportPlan(
             }
         }
 
-        foreach (var group in contents.Groups.Where(static group => group.IsReserved))
+        foreach (var group in contents.Groups.Where(group => group.IsReserved && !excluded.Contains(group.Name, isTopic: false)))
         {
             notes.Add(group.Name.Length == 0 ? "the group with the empty name" : $"group {group.Name}", Reserved, Rename);
         }

@@ -74,7 +74,9 @@ public static class ImportRules
             image = quotas.Records.Cast<FederationRecord.QuotaChanged>().Aggregate(image, QuotaRules.Apply);
         }
 
-        return created with { Records = [.. records, .. created.Records.Skip(1)] };
+        var placed = created.Records.Skip(1).Select(record =>
+            record is FederationRecord.ClusterImported { IsForMirrors: false } owned ? owned with { Excluded = import.Excluded } : record);
+        return created with { Records = [.. records, .. placed] };
     }
 
     /// <summary>Why deleting a tenant would not undo its import, although an operator may expect that; otherwise null.</summary>

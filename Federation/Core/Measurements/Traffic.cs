@@ -25,13 +25,23 @@ public sealed record CountedPartition(RequestedTopic Topic, int Partition, Traff
 /// <param name="ClientId">That of one of them.</param>
 public sealed record CountedProducer(RequestedTopic Topic, string Principal, ClientSoftware Software, string ClientId, short Acks, long Records);
 
+/// <summary>A client of an imported tenant that has used a gateway.</summary>
+/// <param name="Key">Names a member of a group, a transactional id or a written topic.</param>
+public sealed record PassedClient(string Tenant, string Key);
+
 /// <summary>What gateways have counted since their last report. A partition may have several entries. It is sent to the region's control node as JSON.</summary>
 public sealed record TrafficReport(IReadOnlyList<CountedPartition> Partitions, IReadOnlyList<CountedProducer> Producers)
 {
     /// <summary>The time since the last report.</summary>
     public long DurationMs { get; init; }
 
+    /// <summary>The group members and transactional ids of imported tenants.</summary>
+    public IReadOnlyList<PassedClient> Passed { get; init; } = [];
+
     /// <summary>Several reports about the same time.</summary>
     public static TrafficReport Join(IReadOnlyList<TrafficReport> reports) =>
-        new([.. reports.SelectMany(static report => report.Partitions)], [.. reports.SelectMany(static report => report.Producers)]);
+        new([.. reports.SelectMany(static report => report.Partitions)], [.. reports.SelectMany(static report => report.Producers)])
+        {
+            Passed = [.. reports.SelectMany(static report => report.Passed).Distinct()],
+        };
 }

@@ -9,6 +9,9 @@ public sealed class TrafficCounts
 {
     private readonly Dictionary<(RequestedTopic Topic, int Partition), Traffic> _partitions = [];
     private readonly Dictionary<(RequestedTopic Topic, string Principal, ClientLibrary Library, short Acks), (ClientSoftware Software, string ClientId, long Records)> _producers = [];
+    private readonly HashSet<PassedClient> _passed = [];
+
+    internal void Add(PassedClient client) => _passed.Add(client);
 
     public void Add(RequestedTopic topic, int partition, Traffic traffic) => CollectionsMarshal.GetValueRefOrAddDefault(_partitions, (topic, partition), out _) += traffic;
 
@@ -30,6 +33,8 @@ public sealed class TrafficCounts
             ]);
         _partitions.Clear();
         _producers.Clear();
+        report = report with { Passed = [.. _passed] };
+        _passed.Clear();
         return report;
     }
 }

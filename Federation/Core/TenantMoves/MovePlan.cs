@@ -18,7 +18,12 @@ namespace Federation.Core.TenantMoves;
 /// <param name="Records">The offsets between the starts and the ends of all logs.</param>
 /// <param name="Refusal">Why the tenant cannot move; null if it can.</param>
 /// <param name="Notes">What the operator should know before.</param>
-public sealed record MoveOutlook(ClusterKind SourceKind, ClusterKind TargetKind, int Topics, long Records, string? Refusal, IReadOnlyList<string> Notes);
+public sealed record MoveOutlook(
+    ClusterKind SourceKind, ClusterKind TargetKind, int Topics, long Records, string? Refusal, IReadOnlyList<string> Notes)
+{
+    /// <inheritdoc cref="TenantMoveOptions.NewTopics"/>
+    public TopicCreation? NewTopics { get; init; }
+}
 
 /// <summary>The procedure that asks both clusters whether a tenant can move. It changes nothing, and fails if one does not answer. Create one for each question. Pure.</summary>
 public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
@@ -31,6 +36,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
 
     private readonly List<string> _notes = [];
     private string? _refusal;
+    private TopicCreation? _newTopics;
 
     /// <summary>Valid once the procedure has ended.</summary>
     public MoveOutlook Outlook { get; private set; } = null!;
@@ -49,6 +55,13 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     {
         var (fromKind, toKind) = (new ReadKind { Cluster = From }, new ReadKind { Cluster = to });
         yield return All.Calls([fromKind, toKind]);
+        yield return LeftBehind.Find(machine.Image, tenant, From, fromKind.Result, why => _refusal = why);
+        if (_refusal is not null)
+        {
+            Outlook = new(fromKind.Result, toKind.Result, Topics: 0, Records: 0, _refusal, _notes);
+            yield break;
+        }
+
         var (source, target) = (new ClusterTopics(tenant, From, fromKind.Result), new ClusterTopics(tenant, to, toKind.Result));
         var transactions = new ReadTransactions(tenant) { Cluster = From };
         yield return All.Calls([source.Read(withSettings: true), target.Read(), transactions, new ReadGroups(tenant) { Cluster = From }, new ReadGroups(tenant) { Cluster = to }]);
@@ -59,7 +72,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
             var isToKafka = toKind.Result == ClusterKind.ApacheKafka;
             yield return new All(
             [
-                CheckTopics(source, target), CheckDisks(), CheckGroups(),
+                CheckTopics(source, target), CheckDisks(), CheckGroups(), CheckCreation(),
+                fromKind.Result == ClusterKind.ApacheKafka ? CheckFormats(source) : [],
                 isToKafka ? CheckGaps(source, transactions.Result.Count > 0) : [],
                 isToKafka || fromKind.Result == ClusterKind.ApacheKafka ? CheckOffsets(source, isToKafka) : [],
             ]);
@@ -67,7 +81,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
 
         Explain(fromKind.Result, toKind.Result, transactions.Result.Count);
         var records = source.Topics.Values.SelectMany(static topic => topic.Logs).Sum(static log => log.End - log.Start);
-        Outlook = new(fromKind.Result, toKind.Result, source.Topics.Count, records, _refusal, _notes);
+        Outlook = new(fromKind.Result, toKind.Result, source.Topics.Count, records, _refusal, _notes) { NewTopics = _newTopics };
     }
 
     /// <summary>The call whose result has the settings and replicas that a new topic of the tenant gets.</summary>
@@ -171,10 +185,33 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         _refusal ??= WhyNotKept(to, settings, single.Result);
         var leftOut = settings.Where((_, i) => single.Result[i].Error != ErrorCode.None).Select(static setting => setting.Key).Distinct().ToList();
         Note(gets > 0 && gets < had, $"topics get {gets} replica(s) on {to}, and have up to {had} on {From}");
+        Note(leftOut.Remove(TieredTopics.Setting), $"{to} has no tiered storage, so its disks also need room for the records in the store. "
+            + "The topics are tiered again when the tenant moves to a cluster with a store");
         Note(leftOut.Count > 0, $"{to} may not accept these settings of topics, which are then left out: {string.Join(", ", leftOut)}");
         var kept = topics.SelectMany(topic => DefaultsToKeep(topic, defaults.Result[0])).Select(static one => $"{one.Key}={one.Value}")
             .Distinct().ToList();
         Note(kept.Count > 0, $"{to} has other defaults, so topics get these as their own settings: {string.Join(", ", kept)}");
+    }
+
+    private IEnumerable<RegionCall> CheckFormats(ClusterTopics source)
+    {
+        var search = new OldFormatSearch(machine);
+        yield return All.One(search.Run(source.Topics.Keys)) with { Cluster = From };
+        Note(search.Unread.Count > 0, $"not searched for {OldFormatSearch.Problem}: {NamedOn(machine.Image, From, search.Unread)}");
+        _refusal ??= search.Found.Count == 0 ? null
+            : $"{OldFormatSearch.Problem} cannot be copied: {NamedOn(machine.Image, From, search.Found)}. {OldFormatSearch.Remedy}";
+    }
+
+    private IEnumerable<RegionCall> CheckCreation()
+    {
+        _newTopics = TopicCreation.Of(machine.Image, Region, tenant.Name);
+        if (_newTopics is null)
+        {
+            TopicCreation? source = null, target = null;
+            yield return All.Calls([TopicCreation.Read(From, found => source = found), TopicCreation.Read(to, found => target = found)]);
+            Note(source is null, $"{From} does not show auto.create.topics.enable and num.partitions, so those of {to} will apply");
+            _newTopics = (source?.IsAutomatic, source?.Partitions) == (target?.IsAutomatic, target?.Partitions) ? null : source;
+        }
     }
 
     private IEnumerable<RegionCall> CheckDisks()

@@ -16,6 +16,14 @@ public sealed record MovedTenant(TenantId Tenant, RegionId Region)
 
     public Arrival Arrival { get; init; } = Arrival.None;
 
+    /// <summary>That of the last move that has switched; see <see cref="TenantMoveOptions.NewTopics"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TopicCreation? NewTopics { get; init; }
+
+    /// <summary>The ids of the topics that arrived with <see cref="MovedTopic.IsTiered"/>, by name; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ImmutableSortedDictionary<string, Guid>? Tiered { get; init; }
+
     /// <summary>What moves have left on other clusters.</summary>
     public ImmutableArray<OldCopy> OldCopies { get; init; } = [];
 

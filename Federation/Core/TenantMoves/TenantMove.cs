@@ -44,6 +44,10 @@ public sealed record TenantMoveOptions(long CommitWaitMs = 6_000, long MaxPauseM
     /// <summary>The old copy on Federation's brokers stays until an operator has it deleted. One on Apache Kafka always does.</summary>
     public bool KeepsOld { get; init; }
 
+    /// <summary>How gateways create the tenant's topics after the move; null: as the target does.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TopicCreation? NewTopics { get; init; }
+
     /// <summary>The old copy that an earlier move has left on the target is deleted first.</summary>
     public bool Replaces { get; init; }
 
@@ -107,6 +111,10 @@ public sealed record MovedTopic(string Name, Guid SourceId, Guid Id, long Fencin
 {
     /// <summary>The id of its copy on Apache Kafka; null if there is none yet, or the target has Federation's brokers.</summary>
     public Guid? KafkaId { get; init; }
+
+    /// <summary>It uses tiered storage on each cluster that has a store. Set before the switch.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsTiered { get; init; }
 
     /// <summary>The copy on Apache Kafka has not reached the source's log start yet.</summary>
     public bool IsFilling { get; init; }

@@ -224,7 +224,7 @@ public static class TenantMoveRules
 
         var old = new OldCopy(move.Number, move.From, move.SourceKind, move.Topics, move.Groups) { IsGivenUp = move.SourceKind == ClusterKind.Federation && !move.Options.KeepsOld };
         var others = known.OldCopies.RemoveAll(copy => copy.Cluster == move.To);
-        return With(TenantPlacements.Apply(image, new(move.To, region.Name, known.Tenant.Name)), known with
+        return With(TenantPlacements.Apply(image, new(move.To, region.Name, known.Tenant.Name)), CarriedSettings.After(known, move) with
         {
             Move = WithoutNotes(move),
             Arrival = new((int)Math.Min(int.MaxValue, (long)known.Arrival.EpochShift + move.EpochShift), isKafka, move.Ids)

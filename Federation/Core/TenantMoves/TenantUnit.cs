@@ -72,6 +72,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 
     public IEnumerable<RegionCall> PauseClients()
     {
+        yield return LeftBehind.Refuse(run);
         var (ids, present) = (ReadTransactions(), ReadGroups(run.From));
         yield return All.Calls([ids, present, All.One(run.ConfirmGateways()), All.One(work.Groups.CopySettings())]);
         var slow = ids.Result.FirstOrDefault(id => id.IsOngoing && run.Machine.WallMs - id.StartedMs > run.Options.MaxPauseMs);
@@ -285,7 +286,10 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
             .Take(TenantMoveLimits.MaxGroups).Select(static group => new MovedGroup(group.Name, GroupCopies.SumOf(group)));
         run.Members = CommitWait > TimeSpan.Zero ? members : [];
         var shift = run.Bug == MoveBug.EpochsNotShifted ? 0 : (int)Math.Min(int.MaxValue, lower.Append(0).Max() + SpareEpochs);
-        return new([.. source.Select(topic => run.Move.Topics[topic.Name] with { EndSum = topic.EndSum })], [], [.. sums], _producers.NotesOf(ids), shift);
+        var known = run.Machine.Image.MovesOf(run.Machine.Region, run.Tenant.Name);
+        var entries = source.Select(topic =>
+            run.Move.Topics[topic.Name] with { EndSum = topic.EndSum, IsTiered = CarriedSettings.IsTiered(known, topic) });
+        return new([.. entries], [], [.. sums], _producers.NotesOf(ids), shift);
     }
 
     /// <summary>The topics and groups of both clusters at about the same time.</summary>

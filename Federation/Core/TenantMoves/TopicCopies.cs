@@ -174,6 +174,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     /// <summary>Mirrors have the defaults of their homes, so the topics of one cluster can have different ones.</summary>
     private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) => MovePlan.DefaultsToKeep(sample, _trial!)
+        .SetItems(CarriedSettings.Of(run.Machine.Image.MovesOf(Region, run.Tenant.Name), sample))
         .SetItems(_back.Find(sample.Name) is { } before ? before.Settings.Where(setting => before.LeftOut.Contains(setting.Key)) : []);
 
     private bool IsReady(MovedTopic topic) => !run.IsToKafka || topic is { KafkaId: not null, IsFilling: false };

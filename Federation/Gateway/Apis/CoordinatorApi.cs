@@ -1,3 +1,4 @@
+using Federation.Core.Importing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
@@ -73,6 +74,13 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         if (key is not null && CoordinatorTable.IsElsewhere(ErrorOf(response)))
         {
             CoordinatorCalls.Forget(r, IsTransaction, key);
+        }
+
+        var tenant = r.Tenant.Names.Tenant.Name;
+        if (r.Connection.Image is { Clusters.IsEmpty: false } image && ImportRules.OriginOf(image, tenant) is not null
+            && ErrorOf(response) == 0)
+        {
+            r.Connection.Traffic.CountClient(tenant, request, response);
         }
 
         Change(r, request, response);

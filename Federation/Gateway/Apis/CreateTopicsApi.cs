@@ -17,6 +17,7 @@ internal sealed class CreateTopicsApi : GatewayApi<CreateTopicsRequest, CreateTo
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, CreateTopicsRequest request)
     {
         var said = request.Topics.SelectMany(t => t.Configs).SelectMany(c => new[] { c.Name, c.Value ?? "" }).ToHashSet(StringComparer.Ordinal);
+        NewTopics.SetPartitions(r, request);
         var refused = TakeRefused(r.Tenant.Names, request);
         refused.AddRange(TakeFederated(r, request));
         refused.AddRange(TopicPolicies.TakeRefused(r, request));

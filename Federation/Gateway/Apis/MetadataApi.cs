@@ -30,12 +30,15 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         // A prefix that the client has sent is never passed on.
         request.TopicPrefix = isAll ? r.Tenant.Names.Prefix : null;
-        request.AllowAutoTopicCreation &= !TopicPolicies.LimitNewTopics(r) && !r.Connection.Moves.IsHeld;
+        var kept = NewTopics.RulesOf(r);
+        request.AllowAutoTopicCreation &= !TopicPolicies.LimitNewTopics(r) && !r.Connection.Moves.IsHeld && kept?.IsAutomatic != false;
         var internals = TakeInternal(request);
 
         // If no topic is left, a request of version 0 asks for all topics.
         var isNone = internals is not null && request.Topics!.Count == 0;
         var federated = isAll ? null : await TakeFederatedAsync(r, request).ConfigureAwait(false);
+        var createsHere = kept is not null && request.AllowAutoTopicCreation;
+        request.AllowAutoTopicCreation &= !createsHere;
         using var reply = await AskClusterAsync(r, request, isAll).ConfigureAwait(false);
         using var others = federated is null ? null : await AskClusterAsync(r, federated, isAll: false).ConfigureAwait(false);
         if (reply is null || (federated is not null && others is null))
@@ -44,6 +47,11 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         }
 
         var answer = reply.Message;
+        if (createsHere)
+        {
+            await NewTopics.CreateAsync(r, Controller(r), answer, kept!.Partitions).ConfigureAwait(false);
+        }
+
         answer.Topics.AddRange(others?.Message.Topics ?? []);
         r.Cluster.Learn(answer);
         if (isNone)

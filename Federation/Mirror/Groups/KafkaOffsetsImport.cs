@@ -28,23 +28,33 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     private readonly ClusterClient _cluster;
     private readonly PendingCommits _pending;
     private readonly Lock _gate = new();
-    private readonly ImportedCommits _stored = new();
+    private readonly OffsetsPoll _poll;
     private readonly CancellationTokenSource _stop = new();
     private readonly OffsetsLog _log;
     private readonly Task _reading;
+    private ImportedCommits _stored = new();
     private volatile bool _isCurrent;
 
     /// <param name="cluster">Owned by the caller.</param>
     public KafkaOffsetsImport(MirrorOptions options, ClusterClient cluster, PendingCommits pending)
     {
         (_options, _cluster, _pending, _log) = (options, cluster, pending, new(options.Cluster, ClientId));
+        _poll = new(cluster, options, new());
         _reading = Task.Run(ReadAsync);
     }
+
+    /// <summary>Whether the cluster hides __consumer_offsets, so that each import first asks for the stored offsets.</summary>
+    public bool IsPolling => _reading.IsCompleted && _log.IsHidden;
 
     public async Task ImportAsync(Func<GroupCommit, bool> canImport)
     {
         _pending.Remove(static commit => commit.IsShare);
         var (image, unreached) = (_options.View.Image, new List<GroupCommit>());
+        if (IsPolling && !await TryPollAsync(image).ConfigureAwait(false))
+        {
+            return;
+        }
+
         try
         {
             while (_isCurrent && _pending.Take(MaxImportsAtOnce, commit => canImport(commit) && HasReplica(image, commit.Topic)) is { Count: > 0 } groups)
@@ -80,6 +90,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             lock (_gate)
             {
                 stored = [.. _stored.Of(group).Where(commit => _isCurrent && HasReplica(image, commit.Topic))];
+                stored = stored.ConvertAll(static commit => commit with { CommittedMs = commit.Order.LatestMs });
             }
 
             await CommitAsync(group, stored).ConfigureAwait(false);
@@ -96,15 +107,28 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
     private bool HasReplica(FederationImage image, string topic) => image.Topics.GetValueOrDefault(topic)?.KafkaReplicaIn(_options.Region) is { IsFilling: false };
 
+    private async Task<bool> TryPollAsync(FederationImage image)
+    {
+        if (!await _poll.TryReadAsync(_stop.Token).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        (_stored, _isCurrent) = (new(), true);
+        _poll.Commits.ToCompare.ToList().ForEach(_stored.Note);
+        _pending.Remove(commit => _poll.Commits.IsOutdated(commit, image.Topics.GetValueOrDefault(commit.Topic)?.Home == _options.Region));
+        return true;
+    }
+
     private async Task ReadAsync()
     {
-        while (!_stop.IsCancellationRequested)
+        while (!_stop.IsCancellationRequested && !_log.IsHidden)
         {
             try
             {
                 // A cluster has the topic only after its first commit.
                 var isFound = await _log.FindAsync().ConfigureAwait(false);
-                _isCurrent = !isFound && _log.TopicId == Guid.Empty;
+                _isCurrent = !isFound && _log.TopicId == Guid.Empty && !_log.IsHidden;
                 while (isFound && !_stop.IsCancellationRequested)
                 {
                     (var commits, isFound) = await _log.ReadAsync().ConfigureAwait(false);
@@ -113,7 +137,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
                         commits.ForEach(_stored.Note);
                     }
 
-                    _isCurrent = _log.IsFinished;
+                    _isCurrent = _log.IsFinished && !_log.IsHidden;
                 }
             }
             catch (Exception e) when (BrokerFailure.Is(e))
@@ -157,6 +181,11 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
         if (error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable && await _cluster.FindCoordinatorAsync(group, CancellationToken.None).ConfigureAwait(false) is not null)
         {
             error = await SendAsync().ConfigureAwait(false);
+        }
+
+        if (error is ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed)
+        {
+            _options.OffsetProblems.Report(group, $"{_cluster.Cluster} answers OffsetCommit with {error}", _options.Clock.Monotonic);
         }
 
         lock (_gate)

@@ -249,7 +249,9 @@ internal sealed class OffsetsFollower : IAsyncDisposable
 
     private async Task SaveAsync(FollowProgress progress, Instant now)
     {
-        if (progress.FindCheckpoint(_pending, now) is { } checkpoint)
+        // Progress is stored as offsets for __consumer_offsets. Where that topic is hidden, a restart copies all offsets again.
+        var canSave = _destination?.Offsets is not KafkaOffsetsImport { IsPolling: true };
+        if (canSave && progress.FindCheckpoint(_pending, now) is { } checkpoint)
         {
             progress.OnSaved(await _saved.SaveAsync(checkpoint).ConfigureAwait(false));
         }

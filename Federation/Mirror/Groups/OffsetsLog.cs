@@ -51,6 +51,9 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     /// <summary>Whether each partition had a leader when the topic was found.</summary>
     public bool HasAllLeaders { get; private set; }
 
+    /// <summary>Whether the cluster does not let this user read the topic. <see cref="OffsetsPoll"/> has to replace this reader.</summary>
+    public bool IsHidden { get; private set; }
+
     /// <summary>Whether each partition has been read to its end at least once.</summary>
     public bool IsFinished => _finished.Count == _positions.Count;
 
@@ -61,18 +64,20 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     public void Seek(int partition, ReadPosition position) => _positions[partition] = position;
 
     /// <summary>
-    /// Finds the topic and its leaders. False: the cluster has no consumer groups yet.
+    /// Finds the topic and its leaders. False: the cluster has no consumer groups yet, or see <see cref="IsHidden"/>.
     /// </summary>
     public async Task<bool> FindAsync()
     {
         var layout = await _client.WithAnyBrokerAsync(() => _client.LayoutAsync([TopicName], CancellationToken.None)).ConfigureAwait(false);
         var topic = layout.Topics[0];
-        if (topic.ErrorCode != 0)
+        _clusterBrokers = layout.Brokers;
+        IsHidden = IsHidden || topic.ErrorCode == (short)ErrorCode.TopicAuthorizationFailed
+            || (topic.ErrorCode == (short)ErrorCode.UnknownTopicOrPartition && await HasGroupsWithoutTopicAsync().ConfigureAwait(false));
+        if (topic.ErrorCode != 0 || IsHidden)
         {
             return false;
         }
 
-        _clusterBrokers = layout.Brokers;
         TopicId = topic.TopicId;
         _leaders = layout.Leaders.ToDictionary(static leader => leader.Key.Partition, static leader => leader.Value);
         HasAllLeaders = _leaders.Count > 0 && _leaders.Count == topic.Partitions.Count;
@@ -103,6 +108,19 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     }
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
+
+    /// <summary>A hosted service may deny that it has the topic. Federation's brokers, which have no ACLs, never do.</summary>
+    private async Task<bool> HasGroupsWithoutTopicAsync()
+    {
+        var never = CancellationToken.None;
+        var versions = await _client.AskAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), 0, never).ConfigureAwait(false);
+        var brokers = versions.ApiKeys.Exists(static api => api.ApiKey == (short)ApiKey.DescribeAcls) ? _clusterBrokers : [];
+        var groups = await Task.WhenAll(brokers.Select(broker => OffsetsPoll.ListAsync(_client, broker, never))).ConfigureAwait(false);
+
+        // The first group may have created the topic just now.
+        return Array.Exists(groups, static some => some.Count > 0)
+            && (await _client.MetadataAsync([TopicName], never).ConfigureAwait(false)).Topics[0].ErrorCode != 0;
+    }
 
     private async Task<IReadOnlyList<string>> ListActiveGroupsAsync(DnsEndPoint broker)
     {
@@ -157,6 +175,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
             var start = isLost ? await StartAsync(connection, partition.PartitionIndex).ConfigureAwait(false) : -1;
             lock (_gate)
             {
+                IsHidden |= partition.ErrorCode == (short)ErrorCode.TopicAuthorizationFailed;
                 var position = _positions[partition.PartitionIndex];
                 _positions[partition.PartitionIndex] = start >= 0 ? position with { Offset = start, LastEpoch = null } : Read(partition, position, commits);
             }

@@ -34,6 +34,13 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     // Shorter than the time between a broker's start and its first check for expired offsets.
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(5);
 
+    private static readonly TimeSpan PollCheck = TimeSpan.FromMilliseconds(250);
+
+    // Replaces the id of a log that is hidden. Its only position is the time.
+    private static readonly Guid HiddenLogId = new("00000000-0000-0000-0000-00000000fed0");
+
+    // What the last stream of each route has polled. The next one takes it over, and so still knows the order of the commits.
+    private readonly ConcurrentDictionary<LinkRoute, PolledCommits> _polled = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly KafkaCommitTimes _times = new();
 
@@ -91,6 +98,12 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         {
             if (!isCurrent && !await log.FindAsync().ConfigureAwait(false))
             {
+                if (log.IsHidden)
+                {
+                    await SendPolledAsync(log, shares, request, stream, cancel).ConfigureAwait(false);
+                    return;
+                }
+
                 await stream.WriteAsync(new Commits(), cancel).ConfigureAwait(false);
                 await Task.Delay(FindDelay, options.Clock.Provider, cancel).ConfigureAwait(false);
                 continue;
@@ -133,6 +146,48 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
                 nextReport = options.Clock.Monotonic + ReportInterval;
                 await ReportActiveGroupsAsync(log, stream, cancel).ConfigureAwait(false);
             }
+        }
+    }
+
+    /// <summary>Sends all offsets of a cluster that hides its log, and then those that change.</summary>
+    private async Task SendPolledAsync(
+        OffsetsLog log, KafkaStartOffsets shares, FollowOffsets request, IServerStreamWriter<Commits> stream, CancellationToken cancel)
+    {
+        var (route, nextReport) = (RouteOf(request), options.Clock.Monotonic + ReportInterval);
+        await using var client = new ClusterClient(
+            log.Cluster, $"federation-offsets-{request.DestinationRegion}", limit: ClusterConnection.QueryLimit);
+        var poll = new OffsetsPoll(client, options, _polled.TryRemove(route, out var earlier) ? earlier : new());
+        var (sent, hasNewTopics) = (new List<GroupCommit>(), request.NewTopics.Count > 0);
+        try
+        {
+            // After an import, the next stream reads the cluster with its new names.
+            while (options.AddressOf(route.Source) == log.Cluster)
+            {
+                var end = NewMessage(log);
+                if (await poll.TryReadAsync(cancel).ConfigureAwait(false))
+                {
+                    end.NewTopicsSent = hasNewTopics && request.NewTopics.All(topic => IsShared(topic, route));
+                    var shared = poll.Commits.ToSend.Where(commit => IsShared(commit.Topic, route)).ToList();
+                    var starts = shares.TakeChanged(poll.Brokers).Where(commit => IsShared(commit.Topic, route));
+                    await WriteAsync(stream, log, shared.Except(sent).Concat(starts), cancel).ConfigureAwait(false);
+                    (sent, hasNewTopics) = (shared, hasNewTopics && !end.NewTopicsSent);
+                }
+
+                end.Positions.Add(new Position { Offset = options.Clock.WallMs });
+                await stream.WriteAsync(end, cancel).ConfigureAwait(false);
+                if (options.Clock.Monotonic >= nextReport)
+                {
+                    nextReport = options.Clock.Monotonic + ReportInterval;
+                    await log.FindAsync().ConfigureAwait(false);
+                    await ReportActiveGroupsAsync(log, stream, cancel).ConfigureAwait(false);
+                }
+
+                await Task.Delay(PollCheck, options.Clock.Provider, cancel).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            _polled[route] = poll.Commits;
         }
     }
 
@@ -237,7 +292,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         }
     }
 
-    private static Commits NewMessage(OffsetsLog log) => new() { LogId = log.TopicId.ToString() };
+    private static Commits NewMessage(OffsetsLog log) => new() { LogId = (log.IsHidden ? HiddenLogId : log.TopicId).ToString() };
 
     private static Commits NewPositions(OffsetsLog log)
     {

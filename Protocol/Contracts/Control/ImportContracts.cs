@@ -24,6 +24,9 @@ public sealed record ImportTenantBody
     /// <summary>Whether the brokers have `allow.everyone.if.no.acl.found=true`, which Kafka does not reveal.</summary>
     public bool AllowEveryoneIfNoAclFound { get; init; }
 
+    /// <summary>Topics that are not the tenant's, with * and ?. After "group:", a pattern matches groups and transactional ids.</summary>
+    public string[]? Exclude { get; init; }
+
     /// <summary>Only return the plan.</summary>
     public bool DryRun { get; init; }
 }
@@ -51,6 +54,9 @@ public sealed record TenantImportResource
 
     /// <summary>What is not imported, or has another meaning afterwards.</summary>
     public required ImportRemark[] Notes { get; init; }
+
+    /// <summary>After a dry run: why the import would be refused; absent if it would not.</summary>
+    public string? Refusal { get; init; }
 }
 
 /// <summary>A topic of an imported cluster.</summary>
@@ -66,6 +72,14 @@ public sealed record ImportedPrincipal(string Name, string Principal, bool Exist
 /// <param name="Subjects">What it is about; empty if it is about the whole cluster.</param>
 /// <param name="Remedy">What the operator can do.</param>
 public sealed record ImportRemark(string[] Subjects, string Reason, string Remedy);
+
+/// <summary>The clients of an imported cluster that bypass the gateways.</summary>
+/// <param name="Problem">Why the list may be wrong; absent if all regions and the cluster have answered.</param>
+public sealed record DirectClientList(DirectClient[] Clients, string? Problem);
+
+/// <summary>A client that bypasses the gateways. Brokers do not name its principal.</summary>
+/// <param name="Kind">What it uses: "group", "topic" or "transactional id".</param>
+public sealed record DirectClient(string Kind, string Name, string Details);
 
 /// <summary>What `fed topic create --adopt` prints for several topics.</summary>
 public sealed record AdoptionReport(AdoptedTopic[] Topics);

@@ -38,6 +38,9 @@ public sealed record TenantResource
     /// <summary>The cluster that was imported as this tenant; absent if there is none. Deleting the tenant deletes nothing there.</summary>
     public string? ImportedFrom { get; init; }
 
+    /// <summary>Only for an imported tenant, in the answer of `GET /v1/tenants/{tenant}?direct=true`.</summary>
+    public DirectClientList? Direct { get; init; }
+
     /// <summary>The number of federated topics.</summary>
     public required int Topics { get; init; }
 

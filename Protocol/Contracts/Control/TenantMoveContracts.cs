@@ -18,6 +18,9 @@ public sealed record MoveTenantBody
     /// <summary>Continue with the topics that the cluster has of the tenant, and copy and delete nothing.</summary>
     public bool? TakeOver { get; init; }
 
+    /// <summary>The target's auto.create.topics.enable and num.partitions apply after the move, instead of the present ones.</summary>
+    public bool? TargetDefaults { get; init; }
+
     /// <summary>First delete the old copy that an earlier move has left on the target.</summary>
     public bool Replace { get; init; }
 

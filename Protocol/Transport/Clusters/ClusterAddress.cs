@@ -17,7 +17,14 @@ public sealed record ClusterAddress(IReadOnlyList<DnsEndPoint> Bootstrap)
     public TenantId? ImportedTenant
     {
         get => Names?.Tenant;
-        init => Names = value is { } tenant ? new(tenant) : null;
+        init => Names = value is { } tenant ? new(tenant) { Excluded = Excluded } : null;
+    }
+
+    /// <inheritdoc cref="ImportedNames.Excluded"/>
+    public string? Excluded
+    {
+        get;
+        init => (field, Names) = (value, Names is null ? null : new(Names.Tenant) { Excluded = value, Foreign = Names.Foreign });
     }
 
     /// <summary>Translates the names of an imported cluster; null for any other cluster.</summary>
@@ -34,7 +41,7 @@ public sealed record ClusterAddress(IReadOnlyList<DnsEndPoint> Bootstrap)
 
     /// <summary>The same imported cluster, on which these topics and groups are not the tenant's.</summary>
     public ClusterAddress Without(IEnumerable<string> topics, IEnumerable<string> groups) =>
-        Names is null ? this : this with { Names = new(Names.Tenant) { Foreign = ([.. topics], [.. groups]) } };
+        Names is null ? this : this with { Names = new(Names.Tenant) { Excluded = Excluded, Foreign = ([.. topics], [.. groups]) } };
 
     /// <summary>The options of a <see cref="FrameClient"/> for one of the cluster's brokers.</summary>
     public FrameClientOptions OptionsFor(string clientId) => new() { ClientId = clientId, Access = Access, Names = Names };
@@ -45,7 +52,7 @@ public sealed record ClusterAddress(IReadOnlyList<DnsEndPoint> Bootstrap)
 
     public bool Equals(ClusterAddress? other) =>
         other is not null && Bootstrap.SequenceEqual(other.Bootstrap) && Access == other.Access && ImportedTenant == other.ImportedTenant
-        && Names?.Foreign == other.Names?.Foreign;
+        && Names?.Foreign == other.Names?.Foreign && Excluded == other.Excluded;
 
     public override int GetHashCode() => HashCode.Combine(Bootstrap.Count > 0 ? Bootstrap[0] : null, Access, ImportedTenant);
 

@@ -150,6 +150,11 @@ public sealed class ClusterClient : IAsyncDisposable
             {
                 // Every broker answers this. A proxy accepts connections also while the broker behind it is down, and then closes them.
                 using var versions = await connection.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), maxVersion: 0, cancel: cancel).ConfigureAwait(false);
+                if (MirrorSupport.IsApacheKafka(versions.Message))
+                {
+                    return null;
+                }
+
                 try
                 {
                     using var reply = await connection.CallAsync<TRequest, TResponse>(request, maxVersion: version, cancel: cancel)

@@ -13,8 +13,17 @@ public sealed class ImportedNames(TenantId tenant)
     /// <summary>The beginning of the names of Federation's own topics, groups and transactional ids on any cluster.</summary>
     public const string OwnPrefix = "__federation";
 
+    private readonly ExcludedNames _excluded = new(null);
+
     /// <summary>The only tenant of the cluster.</summary>
     public TenantId Tenant => tenant;
+
+    /// <summary>Further reserved names, as a list of <see cref="ExcludedNames"/>; null for none.</summary>
+    public string? Excluded
+    {
+        get;
+        init => (field, _excluded) = (value, new(value));
+    }
 
     /// <summary>The beginning of the tenant's qualified names.</summary>
     internal string Prefix { get; } = QualifiedName.PrefixOf(tenant);
@@ -60,7 +69,7 @@ public sealed class ImportedNames(TenantId tenant)
         }
 
         // Brokers must refuse the names "", "." and "..". The cluster may have a topic "_schemas" of another schema registry, to which ours must not write.
-        return name.IsEmpty || name.StartsWith(OwnPrefix, StringComparison.Ordinal) || (isTopic
+        return name.IsEmpty || name.StartsWith(OwnPrefix, StringComparison.Ordinal) || _excluded.Contains(name, isTopic) || (isTopic
             && (name is "." or ".." or "__consumer_offsets" or "__transaction_state" or "__share_group_state" or "__cluster_metadata" or "_schemas"
                 || name.StartsWith(CommitLog.NamePrefix, StringComparison.Ordinal) || IsOfBrokers(name)));
     }

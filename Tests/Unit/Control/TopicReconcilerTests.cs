@@ -193,6 +193,22 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         Assert.Empty(_broker.RequestsOf(ApiKey.DeleteTopics));
     }
 
+    [Theory]
+    [InlineData("__remote_log_metadata", false)]
+    [InlineData("orders", true)]
+    public async Task A_topic_of_the_brokers_that_an_earlier_release_has_adopted_is_not_deleted(string name, bool isDeleted)
+    {
+        // The lookup by name finds nothing, so only the ledger's id could lead to the topic.
+        Create(_name = name);
+        _store.Execute(new FederationCommand.NoteHome("demo", name, FirstId));
+        _store.Execute(new FederationCommand.DeleteTopic("demo", name));
+        var ledger = new MemoryLedger(Clock.System, _store.Image);
+        await using var admin = new ClusterAdmin(_admin.Cluster with { ImportedTenant = new("demo") }, Clock.System);
+        await using var reconciler = new TopicReconciler(new("eu"), ledger, admin, NullLogger.Instance);
+        await Wait.UntilAsync(() => ledger.Image.Leaving.IsEmpty);
+        Assert.Equal(isDeleted, _broker.RequestsOf(ApiKey.DeleteTopics).Any());
+    }
+
     [Fact]
     public async Task A_deletion_that_a_backup_has_caught_leaves_a_newer_topic_with_the_name_alone()
     {

@@ -13,6 +13,18 @@ public class ImportedOffsetsTests
     private readonly GroupWorld _world = new();
 
     [Fact]
+    public void A_commit_of_unknown_age_replaces_only_a_lower_offset_from_before_it_was_seen()
+    {
+        Import(10, committedMs: 100);
+        Import(9, committedMs: -200);
+        Import(11, committedMs: -99);
+        Assert.Equal(10, _world.Fetch());
+        Import(11, committedMs: -200);
+        Assert.Equal(11, _world.Fetch());
+        Assert.Equal(200, _world.Machine.Ledger.FindOffset(GroupWorld.Group, "t", 0)!.CommitTimestampMs);
+    }
+
+    [Fact]
     public void The_latest_commit_counts_wherever_it_was_made()
     {
         Assert.Equal(ErrorCode.None, Import(10, committedMs: 100));

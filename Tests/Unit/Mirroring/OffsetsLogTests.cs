@@ -29,6 +29,28 @@ public class OffsetsLogTests
         Assert.Single(broker.RequestsOf(ApiKey.ListOffsets));
     }
 
+    [Theory]
+    [InlineData(ErrorCode.TopicAuthorizationFailed, false, true)]
+    [InlineData(ErrorCode.UnknownTopicOrPartition, true, true)]
+    [InlineData(ErrorCode.UnknownTopicOrPartition, false, false)]
+    [InlineData(ErrorCode.None, false, true)]
+    public async Task A_log_is_hidden_if_it_is_denied_or_missing_although_groups_exist(ErrorCode described, bool hasGroups, bool isHidden)
+    {
+        await using var broker = new FakeBroker();
+        var (metadata, denied) = (Described(broker, 1), Fetched(40));
+        (metadata.Topics[0].ErrorCode, denied.Responses[0].Partitions[0].ErrorCode) =
+            ((short)described, (short)ErrorCode.TopicAuthorizationFailed);
+        broker.Answer = received => new(received.Message switch
+        {
+            MetadataRequest => metadata,
+            ListGroupsRequest => new ListGroupsResponse { Groups = hasGroups ? [new() { GroupId = "billing" }] : [] },
+            _ => denied,
+        });
+        await using var log = new OffsetsLog(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
+        Assert.False(await log.FindAsync() && (await log.ReadAsync()).IsCurrent);
+        Assert.Equal(isHidden, log.IsHidden);
+    }
+
     [Fact]
     public async Task A_partition_without_a_leader_is_looked_for_again_while_the_others_are_read()
     {

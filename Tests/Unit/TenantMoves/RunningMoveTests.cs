@@ -2,6 +2,8 @@ using System.Net.Http.Json;
 using System.Text;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
 using Tests.Unit.SeveralClusters;
 
 namespace Tests.Unit.TenantMoves;
@@ -57,6 +59,26 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
         Assert.Equal("86400001", (await admin.DescribeConfigsAsync([resources[0]]))[0].Entries["retention.ms"].Value);
         Assert.Equal("50000", (await admin.DescribeConfigsAsync([resources[1]]))[0].Entries["consumer.session.timeout.ms"].Value);
         await Wait.UntilAsync(async () => await regions.TopicsAsync("eu", "acme") is []);
+    }
+
+    [Theory]
+    [InlineData("automatic", true)]
+    [InlineData("explicit", false)]
+    public async Task After_a_move_topics_are_created_as_on_the_former_cluster(string tenant, bool isAutomatic)
+    {
+        var config = await regions.NewTenantAsync(tenant, "eu");
+        var options = new TenantMoveOptions(0, 60_000, 0) { NewTopics = new("eu", isAutomatic, Partitions: 4) };
+        const ClusterKind Ours = ClusterKind.Federation;
+        await regions.ExecuteAsync(new FederationCommand.BeginTenantMove(tenant, "eu-2", Ours, Ours, options));
+        await Wait.UntilAsync(async () =>
+            (await regions.FedAsync($"tenant moves {tenant}")).Output.Contains("done", StringComparison.Ordinal));
+        config.AllowAutoCreateTopics = true;
+        using var admin = new AdminClientBuilder(config).SetLogHandler(static (_, _) => { }).Build();
+        int PartitionsOf(string topic) => admin.GetMetadata(topic, Limit).Topics[0].Partitions.Count;
+
+        _ = await Task.Run(() => PartitionsOf("used"));
+        await admin.CreateTopicsAsync([new() { Name = "created" }]);
+        Assert.Equal((4, isAutomatic ? 4 : 0), await Task.Run(() => (PartitionsOf("created"), PartitionsOf("used"))));
     }
 
     [Fact]

@@ -22,6 +22,16 @@ public class MirrorSupportTests
     }
 
     [Fact]
+    public async Task Apache_Kafka_gets_no_private_request()
+    {
+        await using var kafka = new FakeBroker { Versions = [new() { ApiKey = (short)Protocol.Wire.ApiKey.CreateDelegationToken }] };
+        await using var client = new Protocol.Transport.Clusters.ClusterClient(new([new("127.0.0.1", kafka.EndPoint.Port)]), "test");
+        Assert.False(await MirrorSupport.AskAsync("127.0.0.1", kafka.EndPoint.Port, "test", CancellationToken.None));
+        Assert.Null(await client.AskPrivateAsync<GrantLeaseRequest, GrantLeaseResponse>(client.Current, new(), CancellationToken.None));
+        Assert.Empty(kafka.Requests);
+    }
+
+    [Fact]
     public async Task While_a_broker_behind_a_proxy_is_down_it_is_unknown_whether_it_can_have_mirrors()
     {
         await using var proxy = new FakeBroker { Awake = Task.FromException(new IOException("the broker is down")) };

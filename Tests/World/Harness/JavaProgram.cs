@@ -9,9 +9,10 @@ internal static class JavaProgram
     public static string[] CommandOf(string source) => Java("-cp", Libraries, source);
 
     /// <summary>Compiles a source file into a folder, for a program that is started many times. Returns its command line.</summary>
-    public static async Task<string[]> CompileAsync(string source, string folder)
+    /// <param name="jars">Matches the libraries that it needs.</param>
+    public static async Task<string[]> CompileAsync(string source, string folder, string jars = "kafka-clients-*.jar")
     {
-        var client = Directory.GetFiles(Path.GetDirectoryName(Libraries)!, "kafka-clients-*.jar")[0];
+        var client = string.Join(Path.PathSeparator, Directory.GetFiles(Path.GetDirectoryName(Libraries)!, jars));
         await RunAsync(Java("-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", client, "-d", folder, source));
         return Java("-cp", $"{Libraries}{Path.PathSeparator}{folder}", Path.GetFileNameWithoutExtension(source));
     }

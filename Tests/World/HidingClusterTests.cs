@@ -38,8 +38,8 @@ public sealed class HidingClusterTests : IAsyncDisposable
         await ExpectAsync($"{import} --dry-run", 5, "on topic secret-1", "on group audit", "on transactional id pay*", "Kafka 0.11");
         await ExpectAsync(import, 5, "data would be left out");
         await ExpectAsync($"{import} --exclude secret*,canary --exclude group:audit,group:tools", 0, "Read on topic __consumer_offsets");
-        await ExpectAsync("topic create ancient --tenant legacy --adopt --mirror us", 5, "Kafka 0.11");
-        await ExpectAsync("topic create orders --tenant legacy --adopt --mirror us", 0);
+        await ExpectAsync("topic create ancient --tenant legacy --adopt --home eu --mirror us", 5, "Kafka 0.11");
+        await ExpectAsync("topic create orders --tenant legacy --adopt --home eu --mirror us", 0);
         await FollowOffsetsAsync();
         await ListDirectClientsAsync();
 
@@ -76,7 +76,6 @@ public sealed class HidingClusterTests : IAsyncDisposable
     {
         await _federation.DisposeAsync();
         await Run.AsyncOk(_script, ["down", _folder]);
-        File.Copy(Path.Combine(_folder, "1.log"), "/tmp/trust_kafka.log", true); // TMP
         Directory.Delete(_folder, recursive: true);
     }
 

@@ -145,6 +145,11 @@ internal static class BundleCommands
     private static int Print(ControlAnswer<BundleResource> answer, string format)
     {
         Output.Print(answer.Value, BundleJson.Default.BundleResource, format, Columns, [Row(answer.Value)]);
+        if (answer.Value.Warning is { } warning)
+        {
+            Output.Say($"fed: warning: {warning}");
+        }
+
         if (answer.ExitCode == ExitCode.Partial)
         {
             Output.Say($"fed: not yet everywhere: {answer.Value.Reason}");

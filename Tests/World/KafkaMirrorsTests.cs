@@ -35,9 +35,13 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
     {
         await Task.WhenAll(_eu.StartAsync(), _us.StartAsync());
         await _regions.StartAsync();
-        Func<Task>[] steps = [MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveUnderLoadAsync, NoticeOtherWritersAsync, FailOverAsync];
+        Func<Task>[] steps =
+        [
+            MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveBundleAsync, MoveUnderLoadAsync, NoticeOtherWritersAsync,
+            FailOverAsync,
+        ];
         var failures = new List<string>();
-        foreach (var step in TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..2])
+        foreach (var step in TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..3])
         {
             var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
             await Task.WhenAny(running, Task.Delay(StepLimit, TestContext.Current.CancellationToken));
@@ -90,6 +94,33 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         }
 
         return [.. records.OrderBy(static record => (record.Item1, record.Item2))];
+    }
+
+    /// <summary>A job stays at the gateway of ap, while its bundle moves from Kafka to Kafka, to our broker, and back.</summary>
+    private async Task MoveBundleAsync()
+    {
+        var (gateway, partition) = (_regions.Gateway("ap"), new TopicPartition("billing-steps", 0));
+        await _regions.FedAsync("ap", "topic create billing-steps --partitions 2 --home eu --mirror us,ap".Split(' '));
+        var created = await _regions.FedAsync("ap", "bundle create app --prefix billing- --home eu --mirror us,ap -o json".Split(' '));
+        Assert.Contains("failover is not atomic", created, StringComparison.Ordinal);
+        var group = new ConsumerConfig(CheckedLoad.Client(gateway)) { GroupId = "billing-group" };
+        using var consumer = new ConsumerBuilder<string, string>(group).SetLogHandler(static (_, _) => { }).Build();
+        string[] homes = ["us", "ap", "eu"];
+        foreach (var next in homes)
+        {
+            using var job = Producer(gateway, "billing-job");
+            job.InitTransactions(StepLimit);
+            job.BeginTransaction();
+            var offset = (await job.ProduceAsync(partition, new() { Key = "step", Value = next })).Offset + 1;
+            job.SendOffsetsToTransaction([new(partition, offset)], consumer.ConsumerGroupMetadata, StepLimit);
+            job.CommitTransaction(StepLimit);
+            await _regions.FedAsync("ap", "bundle", "move", "app", "--to", next);
+            Assert.Equal(offset, consumer.Committed([partition], StepLimit)[0].Offset);
+        }
+
+        Assert.Equal(homes, Read(_regions.Gateway("eu"), partition.Topic).Select(static record => record.Value));
+        await _regions.FedAsync("ap", "bundle", "delete", "app", "--yes");
+        await _regions.FedAsync("ap", "topic", "delete", partition.Topic, "--yes");
     }
 
     /// <summary>Topics with deleted records, a large batch, the broker's timestamps, compaction, and aborted and open transactions.</summary>

@@ -68,7 +68,8 @@ public sealed class UpgradeTests
     /// <param name="others">The regions beside eu, with one broker each. With two of them, the control ledger has a quorum.</param>
     /// <param name="brokers">The brokers of eu.</param>
     [Theory]
-    [InlineData("us", 3)]
+    [InlineData("us", 1)]
+    [InlineData("us", 3, Explicit = true)]
     [InlineData("us ap", 1, Explicit = true)]
     public async Task While_the_feature_level_is_held_all_processes_can_go_back(string others, int brokers)
     {
@@ -118,6 +119,49 @@ public sealed class UpgradeTests
             }
 
             await UntilConnectedAsync(federation);
+        }
+    }
+
+    [Fact(Explicit = true)]
+    public async Task Moves_of_a_topic_a_bundle_and_a_tenant_that_have_begun_end_after_the_upgrade()
+    {
+        var earlier = EarlierRelease.Programs();
+        await using var federation = new TestFederation(RegionPlan.Single("eu").WithCluster("eu-b"), RegionPlan.Single("us"));
+        Task<string> FedAsync(string command) => federation.FedAsync("eu", command.Split(' '));
+        Task UntilAsync(string command, string text) => Wait.UntilAsync(
+            async () => (await FedAsync(command)).Contains(text, StringComparison.Ordinal), () => $"{command}:\n{federation.Output}");
+
+        federation.Machines.ToList().ForEach(machine => machine.Programs = earlier);
+        await federation.StartAsync();
+        var tenant = await federation.NewTenantAsync("eu");
+        await FedAsync($"topic create local --tenant {tenant.Name} --partitions 1 --home eu");
+        await FedAsync("topic create orders --partitions 1 --home eu --mirror us");
+        await FedAsync("topic create app-input --partitions 1 --home eu --mirror us");
+        await FedAsync("bundle create app --prefix app- --home eu --mirror us");
+
+        // Without us, the homes stay fenced, and the commands end before the moves.
+        await federation["us"].KillAsync();
+        await WriteAsync(offset: 0);
+        await Task.WhenAll(((string[])["topic move orders", "bundle move app"]).Select(move =>
+            Assert.ThrowsAnyAsync<Exception>(() => FedAsync($"{move} --to us --accept-wait"))));
+        await FedAsync($"tenant move {tenant.Name} --to-cluster eu-b --watch 15s --max-pause 60s --no-wait");
+        await UntilAsync("tenant moves", "holding");
+
+        await federation["eu"].KillAsync();
+        federation.Machines.ToList().ForEach(static machine => machine.Programs = null);
+        await Task.WhenAll(federation.Regions.Select(static region => region.StartAsync()));
+        await UntilAsync("tenant moves", "done");
+        await WriteAsync(offset: 1);
+        Assert.Equal(3, (await FedAsync("topic list --tenant demo")).Split("\tus\teu\t").Length - 1);
+
+        async Task WriteAsync(long offset)
+        {
+            var demo = CheckedLoad.Client(federation.Gateway("eu"));
+            foreach (var (client, topic) in new[] { (tenant.Client("eu"), "local"), (demo, Topic), (demo, "app-input") })
+            {
+                using var producer = new ProducerBuilder<Null, string>(new ProducerConfig(client) { EnableIdempotence = true }).Build();
+                Assert.Equal(offset, (await producer.ProduceAsync(topic, new() { Value = "record" })).Offset.Value);
+            }
         }
     }
 

@@ -229,9 +229,8 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
             return;
         }
 
-        // Consumers name their partitions, and every client asks again after this error. A bundle's offsets return with its commit log.
-        if (input.Keys?.Any(key => table.Cluster.AwaitsOffsets(key.Topic)) == true && !input.IsShare
-            && table.Cluster.CommitLogs.WithPrefixOf(input.GroupId) is null)
+        // Consumers name their partitions, and every client asks again after this error.
+        if (input.Keys?.Any(key => table.Cluster.AwaitsOffsets(key.Topic)) == true && !input.IsShare)
         {
             table.Answer(input.Request, new GroupReply.Fetched(ErrorCode.CoordinatorLoadInProgress, []));
             return;

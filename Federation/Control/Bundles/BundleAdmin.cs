@@ -107,7 +107,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
         return await CompleteAsync(before, tenant, name, cancel).ConfigureAwait(false);
     }
 
-    /// <summary>A bundle needs a home that can become a mirror, and that writes the commit log. Apache Kafka does neither.</summary>
+    /// <summary>A bundle needs a home that can become a mirror.</summary>
     private async Task<BundleOutcome?> WhyNotHomeAsync(FederationImage before, FederationImage after, FederatedBundle bundle, IReadOnlyList<string> required, CancellationToken cancel)
     {
         var (log, old) = (after.LogOf(bundle), before.Topics.GetValueOrDefault(bundle.LogClusterName));
@@ -122,11 +122,12 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
             return null;
         }
 
-        // A region that is asked about another region's topic says whether it can have a mirror of it. Apache Kafka refuses a commit log.
+        // A region that is asked about another region's topic says whether it can have a mirror of it.
         var home = options.PeerOf(log.Home) ?? throw new IOException(TopicStates.NotHere(log.Home));
-        if (old is null && (await home.TryTopicAsync(log with { Home = new($"not-{log.Home}") }, cancel).ConfigureAwait(false)).Error == ErrorCode.UnsupportedVersion)
+        if (old is null && await home.TryTopicAsync(log with { Home = new($"not-{log.Home}") }, cancel).ConfigureAwait(false)
+            is { Error: ErrorCode.UnsupportedVersion } refusal)
         {
-            return new(FederationError.Invalid, $"{log.Home} cannot be the home of a bundle: that needs Federation's own brokers, not Apache Kafka");
+            return new(FederationError.Invalid, $"{log.Home} cannot be the home of this bundle: {refusal.Message}");
         }
 
         var present = await home.ListTopicsAsync(ledger.Image.PlacementOf(log.Home, bundle.Tenant.Name), cancel).ConfigureAwait(false);
@@ -135,7 +136,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
             : null;
     }
 
-    /// <summary>A mirror cannot be created on Apache Kafka, nor where a client has created another topic with its name. Regions that do not answer get theirs when they return.</summary>
+    /// <summary>A mirror cannot be created where a client has taken its name. Regions that do not answer get theirs later.</summary>
     private async Task<BundleOutcome?> WhyNotMirroredAsync(FederationImage before, FederationImage after, FederatedBundle bundle, CancellationToken cancel)
     {
         var (log, old) = (after.LogOf(bundle), before.FindBundle(bundle.Tenant.Name, bundle.Name));

@@ -32,6 +32,7 @@ internal static class BundleStates
             State = image.IsMoving(bundle) ? "moving" : worst?.State ?? Ready,
             Reason = image.IsMoving(bundle) ? $"{log.Move!.To} is taking it over" : worst is null ? null : worst.Name == log.Name ? worst.Reason : $"topic {worst.Name}: {worst.Reason}",
             Members = members,
+            Warning = CutRules.WhyNoCut(log),
         };
     }
 

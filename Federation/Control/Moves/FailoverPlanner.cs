@@ -68,13 +68,16 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
         unknown = [.. unknown, .. await differences.ConfigureAwait(false)];
-        var cuts = bundles.Select(bundle => $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
+        var cuts = bundles.Select(bundle => CutRules.WhyNoCut(image.LogOf(bundle)) is { } noCut
+            ? $"which transactions of bundle {bundle.Tenant}.{bundle.Name} stay whole: {noCut}"
+            : $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
             + (atRisk.Where(topic => topic.Tenant == bundle.Tenant.Name && bundle.Covers(topic.Topic)).Select(static topic => topic.Topic).FirstOrDefault() is { } alone
                 ? $"ALL its transactions since the first one that has used topic {alone}, which no other region has"
                 : "all its transactions since the first one with a missing record"));
 
         // The offsets of a bundle's transactions are in its commit log, so the mirrors show older ones than a failover gives the groups.
-        var followed = known.Groups.Where(group => image.BundleOfId(group.Tenant, group.Name) is null)
+        var followed = known.Groups
+            .Where(group => image.BundleOfId(group.Tenant, group.Name) is not { } bundle || !image.LogOf(bundle).HasCut())
             .SelectMany(static group => group.Regions.SelectMany(static place => place.Positions).Select(static at => at.Topic).Distinct().Select(topic => (Topic: topic, Group: group)))
             .ToLookup(static read => (read.Group.Tenant, read.Topic), static read => read.Group);
         return (null, new(

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Control.Regions;
+using Federation.Core.Bundles;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -26,7 +27,13 @@ internal static class KafkaDifferences
 
     /// <summary>For a change of some topics' homes. It asks no region, so it does not delay a failover.</summary>
     /// <param name="to">The new home; null if any mirror may become it.</param>
-    public static string[] OfMoves(IEnumerable<FederatedTopic> topics, string? to, bool isFailover) => Describe(
+    public static string[] OfMoves(IEnumerable<FederatedTopic> topics, string? to, bool isFailover) =>
+    [
+        .. OfClusters(topics, to, isFailover),
+        .. topics.Where(topic => isFailover && topic.IsCommitLog).Select(CutRules.WhyNoCut).OfType<string>().Distinct(),
+    ];
+
+    private static string[] OfClusters(IEnumerable<FederatedTopic> topics, string? to, bool isFailover) => Describe(
         topics.Where(topic => topic.Home.Name != to).SelectMany(topic => topic.Mirrors.Where(mirror => mirror.Name == (to ?? mirror.Name)).Append(topic.Home).Where(topic.IsOnKafka)),
         isFailover ? OfFailover : OfMove);
 

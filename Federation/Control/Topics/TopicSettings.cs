@@ -88,6 +88,11 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
             return ([], new(FederationError.Conflict, $"topic {moving.Name} is moving to {move.To}; change its settings afterwards", null, true));
         }
 
+        if (Core.Bundles.CutRules.WhyRefused(ledger.Image, topics[0] with { Configs = changes.ApplyTo(topics[0].Configs) }) is { } noCut)
+        {
+            return ([], new(FederationError.Invalid, noCut, null, true));
+        }
+
         var regions = newRegions.Distinct().Select(static region => new RegionId(region)).ToList();
         return await ValidateAsync([.. topics.Select(topic => topic with { Mirrors = topic.Mirrors.AddRange(regions.Where(region => !topic.IsIn(region))) })], changes, cancel)
             .ConfigureAwait(false);

@@ -138,6 +138,11 @@ internal static class BundleRules
                 return Refuse(FederationError.Conflict, why);
             }
 
+            if ((!log.HasCut() || log.Mirrors.Add(log.Home).Any(topic.IsOnKafka)) && RpoRules.Applies(topic.Configs))
+            {
+                return Refuse(FederationError.Conflict, $"topic {topic.Name} has rpo.max, and {CutRules.NeedsCut}");
+            }
+
             records.AddRange(log.Mirrors.Except(topic.Mirrors).Select(mirror => new FederationRecord.MirrorAdded(tenant, topic.Name, mirror.Name)));
             if (topic.Failover != log.Failover)
             {

@@ -1,4 +1,5 @@
 using System.Text;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Kernel;
 using Kernel.Ids;
@@ -42,6 +43,8 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
             FederationCommand.MoveTopic move => ForAll(bundle, topic, member => move with { Name = member.Name }, $"`fed bundle move {bundle.Arguments} --to {move.To}`"),
             FederationCommand.CancelMove cancel => ForAll(bundle, topic, member => cancel with { Name = member.Name }, $"`fed bundle move {bundle.Arguments} --cancel`"),
             FederationCommand.FailOverTopic failover => FailOver(bundle, topic, failover),
+            FederationCommand.SetFailover { Mode: FailoverMode.Auto } when CutRules.WhyNoCut(image.LogOf(bundle)) is { } why =>
+                Refuse(FederationError.Invalid, $"{CutRules.NeedsCut}: {why}"),
             FederationCommand.SetFailover set =>
                 ForAll(bundle, topic, member => set with { Name = member.Name }, $"`fed bundle alter {bundle.Arguments} --failover {(set.Mode == FailoverMode.Auto ? "auto" : "manual")}`"),
             FederationCommand.AddMirror add => ForAll(bundle, topic, member => add with { Name = member.Name }, $"`fed bundle alter {bundle.Arguments} --mirror {add.Region}`"),
@@ -58,6 +61,7 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
             FederationCommand.NoteFenced or FederationCommand.NotePromoted when topic.IsPromoting => Unchanged(topic),
             FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => Repair(bundle, topic, decideAlone(command)),
             FederationCommand.NoteRejoined back when topic.IsCommitLog => DiscardFork(topic, back, decideAlone(command)),
+            FederationCommand.NoteFork { IsInPlace: true } fork when topic.IsCommitLog => DiscardFork(fork, decideAlone(command)),
             _ => decideAlone(command),
         };
     }
@@ -80,6 +84,18 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
         && log.Forks.FirstOrDefault(fork => fork.Region == back.Region && fork.FencingEpoch == back.FencingEpoch) is { State: ForkState.Kept, Ranges.Count: > 0 } kept
             ? decision with { Records = [.. decision.Records, new FederationRecord.ForkSettled(back.Tenant, back.Name, ForkRules.KeyOf(log, kept), ForkState.Discarding)] }
             : decision;
+
+    /// <summary>A replica on Apache Kafka follows again only after that.</summary>
+    private static Decision DiscardFork(FederationCommand.NoteFork note, Decision decision)
+    {
+        if (decision.Reply.Topic is not { } log || log.ForkInPlace(note.Region) is not { State: ForkState.Kept } kept)
+        {
+            return decision;
+        }
+
+        var discarded = new FederationRecord.ForkSettled(note.Tenant, note.Name, ForkRules.KeyOf(log, kept), ForkState.Discarding);
+        return decision with { Records = [.. decision.Records, discarded] };
+    }
 
     /// <summary>Refuses a decision that creates an active-active topic, or a part of one, with a name that a bundle has.</summary>
     private Decision WithoutBundles(string tenant, string name, Decision decision) =>
@@ -104,6 +120,11 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
             return Refuse(
                 FederationError.Invalid,
                 $"topic {create.Name} belongs to bundle {bundle.Name}, which sets its home, mirrors and failover mode: create it with --home {log.Home}{mirrors}, and without --failover");
+        }
+
+        if (CutRules.WhyRefused(image, topic) is { } withoutCut)
+        {
+            return Refuse(FederationError.Invalid, withoutCut);
         }
 
         return BundleRules.WhyMoving(image, bundle) is { } moving ? Refuse(FederationError.Conflict, moving)

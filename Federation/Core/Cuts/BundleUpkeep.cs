@@ -61,11 +61,11 @@ public sealed class BundleUpkeep
         string? logged = null;
         while (_machine.Image.Topics.GetValueOrDefault(name) is { } log && log.HomeId == id && log.IsIn(_machine.Region) && _machine.Image.BundleOf(log) is { } bundle)
         {
-            List<IEnumerable<RegionCall>> work = [Hold(bundle, log)];
-            if (log.Home == _machine.Region && log.Move is null)
+            List<IEnumerable<RegionCall>> work = log.IsOnKafka(_machine.Region) ? [] : [log.HasCut() ? Hold(bundle, log) : Release(bundle)];
+            if (CheckpointWriter.MayAppend(_machine, log))
             {
                 writer = writer?.HomeSince == log.HomeSince ? writer : new(_machine, log.HomeSince);
-                work.Add(writer.Run(bundle));
+                work.Add(log.IsRebuilt ? Empty(log) : writer.Run(bundle));
             }
 
             var round = new All(work) { MayFail = true };
@@ -80,6 +80,29 @@ public sealed class BundleUpkeep
         }
 
         _running.Remove(id);
+    }
+
+    /// <summary>No failover reads this commit log any more, but the brokers still append to it.</summary>
+    private static IEnumerable<RegionCall> Empty(FederatedTopic log)
+    {
+        var reads = log.Mirrors.Add(log.Home).Select(region => new ReadReplicas(region, [log.HomeId!.Value])).ToList();
+        yield return All.Calls(reads);
+        if (reads.Min(static read => read.Result is [{ Ends: [var end] }] ? end : 0) is > 0 and var copied)
+        {
+            yield return new BundleCall.TrimLog(log, copied);
+        }
+    }
+
+    /// <summary>Without a cut, no transaction is undone, so the brokers need keep nothing.</summary>
+    private IEnumerable<RegionCall> Release(FederatedBundle bundle)
+    {
+        var members = _machine.Image.MembersOf(bundle).Skip(1).Where(static member => member.HomeId is not null).ToList();
+        var holds = members.SelectMany(static member => Enumerable.Range(0, member.Partitions).Select(index =>
+            new HoldRecordsRequest.PartitionHold
+            {
+                TopicId = member.HomeId!.Value, Index = index, CleanableEnd = long.MaxValue, DeletableEnd = long.MaxValue,
+            }));
+        return [new BundleCall.HoldRecords(_machine.Image.LogOf(bundle), members.ConvertAll(static one => one.HomeId!.Value), [.. holds])];
     }
 
     /// <summary>The home deletes records of the commit log only up to a checkpoint that all regions have. So no cut is before the first checkpoint in the log.</summary>

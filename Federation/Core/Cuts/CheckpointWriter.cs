@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.TenantMoves;
 using Kernel.Machines;
 using Protocol.Wire.Messages;
 using static Federation.Core.RegionControl.RegionCall;
@@ -26,6 +27,11 @@ internal sealed class CheckpointWriter(RegionMachine machine, long homeSince)
 
     /// <summary>See <see cref="FederatedTopic.HomeSince"/>.</summary>
     public long HomeSince => homeSince;
+
+    /// <summary>Whether the machine's cluster is the home of a commit log, and no move needs its end offset to be final.</summary>
+    public static bool MayAppend(RegionMachine machine, FederatedTopic log) =>
+        machine.Image.Topics.GetValueOrDefault(log.ClusterName) is { Move: null } now && now.Home == machine.Region
+        && !now.IsOnKafka(machine.Region) && machine.Image.MoveOf(machine.Region, log.Tenant.Name)?.IsDraining() != true;
 
     /// <summary>One round.</summary>
     public IEnumerable<RegionCall> Run(FederatedBundle bundle)
@@ -106,6 +112,11 @@ internal sealed class CheckpointWriter(RegionMachine machine, long homeSince)
 
     private IEnumerable<RegionCall> Append(FederatedTopic log, CommitLogValue checkpoint)
     {
+        if (!MayAppend(machine, log))
+        {
+            yield break;
+        }
+
         var append = new BundleCall.AppendCheckpoint(log, checkpoint);
         yield return append;
         (_last, _waiting) = (new(append.Result, checkpoint), null);

@@ -38,7 +38,7 @@ public static class ImportRules
         image.BundlesOf(tenant).Any(bundle => image.LogOf(bundle).IsIn(cluster.Region)) ? WhyNoBundle(cluster) : null;
 
     /// <summary>Why a cluster can have no topic of a bundle; null if it can.</summary>
-    internal static string? WhyNoBundle(FederatedCluster cluster) => cluster.Owner is null ? null
+    internal static string? WhyNoBundle(FederatedCluster cluster) => cluster.Owner is null || cluster.Kind == ClusterKind.ApacheKafka ? null
         : $"cluster {cluster.Name} of {cluster.Region} was imported, so it cannot have bundles: brokers find a bundle by the tenant's prefix, and the names there have none. "
             + "First move the tenant to a cluster of Federation's brokers";
 

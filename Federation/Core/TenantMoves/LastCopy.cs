@@ -71,7 +71,7 @@ internal sealed class LastCopy(
         // The ledger does not know whether a client has deleted a local topic, or the cluster has lost it. But a cluster that has lost its
         // disks lacks the other topics too, or has copied them back from other regions.
         var isIntact = all.Topics.Values.Any(copy => Has(present, copy) && !MayBeCopiedBack(copy));
-        bool IsDeleted(SampledTopic copy) => isIntact && Federated(copy) is null && Original(present, copy) is null;
+        bool IsDeleted(SampledTopic copy) => isIntact && Federated(copy) is null && !IsFork(copy) && Original(present, copy) is null;
 
         return [.. missing.Where(copy => !IsDeleted(copy)).Select(static copy => copy.Name)];
     }
@@ -81,7 +81,7 @@ internal sealed class LastCopy(
     {
         var (entry, topic) = (entries.GetValueOrDefault(copy.Name), Federated(copy));
         var isEmpty = copy.IsComplete && Array.TrueForAll(copy.Logs, static log => log.Start == log.End);
-        var isRemoved = topic is null ? entry is { IsMirror: true } : !topic.IsIn(machine.Region);
+        var isRemoved = topic is null ? entry is { IsMirror: true } && !IsFork(copy) : !topic.IsIn(machine.Region);
         var isForked = topic?.Forks.Any(fork =>
             fork.Region == machine.Region && fork.Ranges.Count > 0 && fork.FencingEpoch > entry?.FencingEpoch) == true;
         return !isEmpty && !isRemoved && !isForked;
@@ -99,7 +99,7 @@ internal sealed class LastCopy(
 
     /// <summary>A mirror's home has its open transactions.</summary>
     private IEnumerable<long> EndsOf(SampledTopic copy) =>
-        copy.Logs.Select(log => entries.GetValueOrDefault(copy.Name) is { IsMirror: true } ? log.Stable : log.End);
+        copy.Logs.Select(log => entries.GetValueOrDefault(copy.Name) is { IsMirror: true } && !IsFork(copy) ? log.Stable : log.End);
 
     /// <summary>How many records clients have written to an old copy after the switch. They are reported separately.</summary>
     private long Later(SampledTopic copy) =>
@@ -116,6 +116,8 @@ internal sealed class LastCopy(
         var isSame = named?.Id == (Federated(copy)?.IdIn(machine.Region) ?? noted ?? copy.Id);
         return isSame || (hasMovedOn && Federated(copy) is null && named?.EndSum >= entry?.EndSum) ? named : null;
     }
+
+    private bool IsFork(SampledTopic copy) => MoveConflicts.IsFork(machine.Image, machine.Region, tenant, copy);
 
     private bool HasFailedOver(SampledTopic copy) => Federated(copy)?.LastFailover > entries.GetValueOrDefault(copy.Name)?.FencingEpoch;
 

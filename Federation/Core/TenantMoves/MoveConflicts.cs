@@ -10,17 +10,49 @@ internal static class MoveConflicts
 {
     /// <summary>What an operator has to change before the tenant can move to a cluster of this kind; null for nothing.</summary>
     public static string? WhyNotMovable(FederationImage image, RegionId region, TenantId tenant, ClusterKind target) =>
-        image.Tenants.Find(tenant.Name)?.WhyNotSwept(region) ?? image.TopicsOf(tenant).Select(topic =>
-            topic.IsIn(region) && image.BundleOf(topic) is { } bundle
-                ? $"bundle {bundle.Name} cannot move, because its commit log depends on the cluster's coordinators. Delete it with `fed bundle delete`, which keeps its topics, "
-                    + "and create it again after the move"
-            : topic.IsIn(region) && ClusterAbilities.Of(target).WhyNoReplica(topic, isInBundle: false) is { } why ? $"topic {topic.Name} cannot move to Apache Kafka: {why}"
-            : topic.Forks.FirstOrDefault(fork => fork.Region == region && fork is { Ranges.Count: > 0, State: not ForkState.Discarded }) is { } kept
-                ? $"{region} keeps records of topic {topic.Name} as {kept.Topic}. {HowToSettle(topic, kept)}"
-            : topic.CutOf(region) is not null ? $"{region} has not compared its records of topic {topic.Name} with the home's yet; `fed status` says more"
-            : LossRules.Open(topic).Any(report => report.Home?.Region == region) ? $"topic {topic.Name} has an open loss report about {region}; `fed moves` shows it"
-            : topic.FormerMirrorIn(region)?.HasReplica() == true ? $"{region} has not deleted its removed mirror of topic {topic.Name} yet"
-            : null).FirstOrDefault(static why => why is not null);
+        image.Tenants.Find(tenant.Name)?.WhyNotSwept(region)
+        ?? image.TopicsOf(tenant).Select(topic => WhyNotMovable(image, region, topic, target)).OfType<string>().FirstOrDefault();
+
+    /// <summary>Whether a topic on the tenant's cluster keeps a fork. It moves like a mirror, and never accepts writes.</summary>
+    public static bool IsFork(FederationImage image, RegionId region, TenantId tenant, SampledTopic sample) =>
+        TopicFork.IsNameOfFork(sample.Name)
+        && image.TopicsOf(tenant).Any(topic => ForksIn(topic, region).Any(fork => fork.IdOf(topic) == sample.Id));
+
+    private static IEnumerable<TopicFork> ForksIn(FederatedTopic topic, RegionId region) =>
+        topic.Forks.Where(fork => fork.Region == region && fork is { Ranges.Count: > 0, State: not ForkState.Discarded });
+
+    private static string? WhyNotMovable(FederationImage image, RegionId region, FederatedTopic topic, ClusterKind target)
+    {
+        if (topic.IsIn(region) && ClusterAbilities.Of(target).WhyNoReplica(topic, image.BundleOf(topic) is not null) is { } why)
+        {
+            return $"topic {topic.Name} cannot move to Apache Kafka: {why}";
+        }
+
+        // Apache Kafka has no read-only topics, and would get a fork without its open transactions.
+        if (ForksIn(topic, region).FirstOrDefault(fork => target == ClusterKind.ApacheKafka || fork.InTopic is not null) is { } kept)
+        {
+            return $"{region} keeps records of topic {topic.Name} as {kept.Topic}, which cannot move to or from Apache Kafka. "
+                + HowToSettle(topic, kept);
+        }
+
+        if (ForksIn(topic, region).FirstOrDefault(static fork => fork.State == ForkState.Discarding) is { } discarded)
+        {
+            return $"{region} has not deleted {discarded.Topic} yet";
+        }
+
+        if (topic.CutOf(region) is not null)
+        {
+            return $"{region} has not compared its records of topic {topic.Name} with the home's yet; `fed status` says more";
+        }
+
+        if (LossRules.Open(topic).Any(report => report.Home?.Region == region))
+        {
+            return $"topic {topic.Name} has an open loss report about {region}; `fed moves` shows it";
+        }
+
+        return topic.FormerMirrorIn(region)?.HasReplica() == true
+            ? $"{region} has not deleted its removed mirror of topic {topic.Name} yet" : null;
+    }
 
     private static string HowToSettle(FederatedTopic topic, TopicFork fork)
     {
@@ -51,6 +83,8 @@ internal static class MoveConflicts
         FederationCommand.DeleteTopic delete => WhyHeld(image, delete.Tenant, RegionsOf(image, delete.Tenant, delete.Name)),
         FederationCommand.RemoveMirror remove => WhyHeld(image, remove.Tenant, RegionsOf(image, remove.Tenant, remove.Name)),
         FederationCommand.MoveTopic move => WhyHeld(image, move.Tenant, RegionsOf(image, move.Tenant, move.Name)),
+        FederationCommand.SettleFork settle => WhyHeld(image, settle.Tenant, image.Regions.Keys),
+        FederationCommand.DeleteBundle delete => WhyHeld(image, delete.Tenant, image.Regions.Keys),
         FederationCommand.DeleteTenant delete => WhyMoving(image, delete.Tenant),
         FederationCommand.PlaceTenant place => WhyMoving(image, place.Tenant),
         FederationCommand.CreateBundle create => WhyMoving(image, create.Tenant),

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Bundles;
+using Federation.Core.ClusterCalls;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
@@ -259,6 +261,9 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         Note(target == ClusterKind.ApacheKafka, "Apache Kafka gives the topics new ids, and consumers no longer notice by leader epochs that a log was truncated");
         Note(source == ClusterKind.ApacheKafka, $"Apache Kafka cannot refuse clients that bypass the gateways. If they write to {From} after the switch, `fed status` reports it");
         Note(ids > 0, "a transactional producer may have to abort its first transaction after the switch, and then continues");
+        var logs = machine.Image.BundlesOf(tenant.Name).Select(machine.Image.LogOf).Where(log => log.IsIn(Region)).ToList();
+        Note(logs.Exists(log => log.Home == Region), "the producers of a bundle may be fenced, as when it moves between regions");
+        _notes.AddRange(logs.Count > 0 && abilities.WhyNot(Guarantee.ConsistentCut) is { } noCut ? [noCut] : []);
         Note(ids > TenantMoveLimits.MaxIds, $"only the producers of the {TenantMoveLimits.MaxIds} most recently used transactional ids continue; the others have to be created again");
         Note(machine.Image.FindCluster(From)?.Owner is not null, $"if another schema registry has its topic _schemas on {From}, that topic stays there");
     }

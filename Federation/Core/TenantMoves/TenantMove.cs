@@ -106,7 +106,7 @@ public sealed record TenantMove(long Number, string From, string To, ClusterKind
 /// <summary>A topic that a move copies. If one of these values changes on the source, the topic is copied again.</summary>
 /// <param name="Name">Its qualified name.</param>
 /// <param name="Id">Its id on Federation's brokers: the ledger's <see cref="FederatedTopic.HomeId"/>, or for a local topic, <paramref name="SourceId"/>.</param>
-/// <param name="IsMirror">Its home is another region.</param>
+/// <param name="IsMirror">It accepts no writes: its home is another region, or it keeps a fork.</param>
 public sealed record MovedTopic(string Name, Guid SourceId, Guid Id, long FencingEpoch, bool IsMirror)
 {
     /// <summary>The id of its copy on Apache Kafka; null if there is none yet, or the target has Federation's brokers.</summary>

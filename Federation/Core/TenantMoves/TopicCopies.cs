@@ -163,7 +163,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     /// <summary>Null for a topic that cannot be copied now.</summary>
     private MovedTopic? EntryOf(SampledTopic sample) => run.Machine.Image.Topics.GetValueOrDefault(sample.Name) is not { } known || !known.IsIn(Region)
-        ? new(sample.Name, sample.Id, sample.Id, FencingEpoch: 1, IsMirror: false)
+        ? new(sample.Name, sample.Id, sample.Id, FencingEpoch: 1, MoveConflicts.IsFork(run.Machine.Image, Region, run.Tenant, sample))
         : MoveConflicts.IsChanging(known, Region) || known.IdIn(Region) != sample.Id ? null
         : new(sample.Name, sample.Id, known.HomeId!.Value, known.FencingEpoch, known.Home != Region);
 

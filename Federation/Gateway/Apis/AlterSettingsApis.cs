@@ -88,7 +88,8 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
         }
 
         var changed = topic with { Configs = topic.Configs.SetItem(RpoRules.MaxConfig, max) };
-        return KafkaRules.WhyRefused(changed) is { } why ? (ErrorCode.InvalidConfig, why) : null;
+        var why = KafkaRules.WhyRefused(changed) ?? Core.Bundles.CutRules.WhyRefused(r.Connection.Image, changed);
+        return why is null ? null : (ErrorCode.InvalidConfig, why);
     }
 
     /// <summary>Applies the operator's limit for the retention of a topic. Returns the reason if the request exceeds it, else null.</summary>

@@ -65,6 +65,9 @@ public sealed record BundleResource
     /// <summary>Why it is not ready.</summary>
     public string? Reason { get; init; }
 
+    /// <summary>Why its failover is not atomic; absent if it is.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>Its topics, also those at risk. The first one is its commit log.</summary>
     public required BundleMember[] Members { get; init; }
 }

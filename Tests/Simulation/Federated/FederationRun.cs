@@ -55,7 +55,7 @@ internal sealed class FederationRun(World world)
         world.Story.Tell($"{world.Plan}");
         await new SetUp(world, _fed).RunAsync();
         await _applications.CreateLocalTopicsAsync();
-        var audit = new Audit(world, new(world, _fed, _applications, Removals), _applications);
+        var audit = new Audit(world, _fed, new(world, _fed, _applications, Removals), _applications);
         await audit.BeginAsync();
         await _applications.ProveAsync();
         for (var number = 1; number <= Rounds; number++)

@@ -1,9 +1,11 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using Broker.Core.Bundles;
 using Broker.Core.Groups;
 using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Stores;
+using Federation.Core.Bundles;
 using Hosting;
 using Microsoft.Extensions.Logging;
 using Tests.Simulation.Federated.Network;
@@ -24,6 +26,11 @@ internal static class KafkaStandIn
     /// <summary>Kafka's commits have no fencing epoch.</summary>
     [Hook(typeof(CommittedOffset), "get_FencingEpoch")]
     public static long EpochOf(CommittedOffset commit) => Scheduler.Current.Process.IsKafka ? 0 : StoredEpochOf(commit);
+
+    /// <summary>For Kafka, the commit log of a bundle is a topic like any other.</summary>
+    [Hook(typeof(CommitLogs), nameof(CommitLogs.IsLog))]
+    public static bool IsCommitLog(string topic) =>
+        !Scheduler.Current.Process.IsKafka && FederatedBundle.IsLog(topic.AsSpan(topic.IndexOf('.') + 1));
 
     internal static async Task<BrokerNode> StartAsync(Machine machine, World world, ILogger logger, CancellationToken cancel)
     {

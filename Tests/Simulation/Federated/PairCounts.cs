@@ -55,8 +55,6 @@ internal sealed class PairCounts
     private static bool IsSupported(Enum row, Feature feature) => row switch
     {
         Feature other => Plan.CanCombine(feature, other),
-        Command.MoveBundle or Command.AlterBundle => Plan.CanCombine(feature, Feature.Bundle),
-        Command.MoveTenant or Command.CleanUpTenant => feature != Feature.Bundle,
         Command.ChangeFailover => feature != Feature.ApacheKafka,
         _ => true,
     };

@@ -111,7 +111,7 @@ internal sealed class Plan
 
     /// <summary>False for what the product refuses: see docs/evaluate/guarantees.md.</summary>
     public static bool CanCombine(Feature one, Feature other) => (one < other ? (one, other) : (other, one))
-        is not ((Feature.Bundle or Feature.RpoZero or Feature.AutoFailover, Feature.ApacheKafka) or (Feature.Compaction, Feature.Tiering));
+        is not ((Feature.RpoZero or Feature.AutoFailover, Feature.ApacheKafka) or (Feature.Compaction, Feature.Tiering));
 
     public bool Has(Feature feature) => Features.Contains(feature);
 
@@ -165,6 +165,7 @@ internal sealed class Plan
 
         if (Has(Feature.Bundle))
         {
+            full = full with { HasRpoZero = full.HasRpoZero && !Has(Feature.ApacheKafka) };
             Topics.Add(full with { Name = "app-input", IsCompacted = false });
             Topics.Add(full with { Name = "app-output", IsCompacted = false, HasRpoZero = full.HasRpoZero && random.Chance(0.5) });
             Topics.Add(full with { Name = "app-state" });

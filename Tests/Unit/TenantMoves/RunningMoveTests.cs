@@ -19,6 +19,7 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
         var config = await regions.NewTenantAsync("acme", "eu,us");
         await regions.OutputAsync("topic create home --tenant acme --home eu --mirror us --partitions 1");
         await regions.OutputAsync("topic create mirror --tenant acme --home us --mirror eu --partitions 1");
+        await regions.OutputAsync("bundle create app --tenant acme --prefix app- --topic home --home eu --mirror us");
         using var admin = new AdminClientBuilder(config).SetLogHandler(static (_, _) => { }).Build();
         await admin.CreateTopicsAsync([new() { Name = "local", NumPartitions = 1, Configs = new() { ["retention.ms"] = "86400001" } }]);
         ConfigResource[] resources = [new() { Type = ResourceType.Topic, Name = "local" }, new() { Type = ResourceType.Group, Name = "billing" }];
@@ -59,6 +60,7 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
         Assert.Equal("86400001", (await admin.DescribeConfigsAsync([resources[0]]))[0].Entries["retention.ms"].Value);
         Assert.Equal("50000", (await admin.DescribeConfigsAsync([resources[1]]))[0].Entries["consumer.session.timeout.ms"].Value);
         await Wait.UntilAsync(async () => await regions.TopicsAsync("eu", "acme") is []);
+        await regions.OutputAsync("bundle move app --tenant acme --to us");
     }
 
     [Theory]

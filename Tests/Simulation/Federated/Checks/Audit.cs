@@ -6,7 +6,7 @@ namespace Tests.Simulation.Federated.Checks;
 /// <summary>
 /// Follows the advice after a round, and compares what clients can read with the history. What it finds is owed from then on.
 /// </summary>
-internal sealed class Audit(World world, Advice advice, Applications applications)
+internal sealed class Audit(World world, Fed fed, Advice advice, Applications applications)
 {
     /// <summary>Regions compare their clusters with the ledger every 5 s, and check old copies every 10 s.</summary>
     private const int NoticeMs = 6_000;
@@ -26,6 +26,7 @@ internal sealed class Audit(World world, Advice advice, Applications application
         }
 
         await applications.CreateLocalTopicsAsync();
+        await MoveWithForksAsync(round);
         var (records, before) = (new RecordChecks(world, round), await TopicLogs.ReadAsync(world, isCommitted: true));
         await records.BeforeDecisionsAsync(before);
         TransactionChecks.RequireWhole(world, round, before);
@@ -37,7 +38,7 @@ internal sealed class Audit(World world, Advice advice, Applications application
         world.History.Writes.ForEach(write => (write.WasAudited, write.Offset) = (after.Has(write), after[write].LastOrDefault()?.Offset));
         if (world.Plan.Has(Feature.Bundle))
         {
-            await TransactionChecks.RequireExactlyOnceAsync(world, after);
+            await TransactionChecks.RequireExactlyOnceAsync(world, round, after);
         }
 
         await _replicas.MirrorsAsync(after);
@@ -50,5 +51,24 @@ internal sealed class Audit(World world, Advice advice, Applications application
         await (applications.Worker is { } worker ? QueueChecks.RequireAsync(world, round, worker, after) : Task.CompletedTask);
         world.History.CopiedAgain.Clear();
         (world.History.LedgerBeforeRestore, round.IsOver) = (null, true);
+    }
+
+    /// <summary>Only now do forks wait for long enough. The checks then read them on the new cluster.</summary>
+    private async Task MoveWithForksAsync(Round round)
+    {
+        var region = world.Plan.SharedRegion;
+        var forks = world.Ledger.Topics.Values.SelectMany(static topic => topic.Forks);
+        if (!world.Focus.Allows(Command.MoveTenant) || !forks.Any(fork => fork.Region.Name == region && fork.Waiting().Count > 0))
+        {
+            return;
+        }
+
+        var target = world.Plan.Clusters.First(cluster => cluster.Region == region && cluster != world.ClusterIn(region));
+        if (await fed.RunAsync($"tenant move demo --to-cluster {target.Name} --replace --no-wait", target.Region) == 0)
+        {
+            round.Commands.Add(Command.MoveTenant);
+            world.Story.Count("moves of the tenant with a fork");
+            await advice.RepairAsync();
+        }
     }
 }

@@ -23,6 +23,12 @@ internal sealed class History
     /// <summary>Where regions have had to end the first partition of `orders`.</summary>
     public HashSet<(string Region, long Offset)> Cuts { get; } = [];
 
+    /// <summary>The bundle's input records and groups that an audit has found processed exactly once.</summary>
+    public HashSet<object> Settled { get; } = [];
+
+    /// <summary>Those that were not settled yet when a failover without a cut repeated or skipped them.</summary>
+    public HashSet<object> Uncut { get; } = [];
+
     public HashSet<long> ProducerIds { get; } = [];
 
     /// <summary>What the operator remembers if the ledger was restored in this round; otherwise null.</summary>

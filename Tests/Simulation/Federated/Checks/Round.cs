@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
@@ -41,6 +42,9 @@ internal sealed class Round(World world)
 
     /// <summary>Whether a replica may have records that its home lacks.</summary>
     public bool MayDiverge => _failovers.Count > 0 || LosesDisks || Has(Fault.OldLedger) || Has(Fault.WritesToMirror);
+
+    /// <summary>Whether the bundle has failed over without a consistent cut, because of Apache Kafka.</summary>
+    public bool HasUncutFailover { get; private set; }
 
     public bool LosesDisksOf(string? region) => Faults.Exists(fault => fault.Kind >= Fault.EmptyDisks && fault.Region == region);
 
@@ -170,6 +174,7 @@ internal sealed class Round(World world)
     {
         world.Story.Tell($"{topic} fails over from {before.Home} to {now.Home}");
         world.Story.Count("failovers");
+        HasUncutFailover |= topic.IsInBundle && world.Plan.Has(Feature.ApacheKafka) && world.Ledger.CutBundleOf(now) is null;
         Invariant.Require("N4", Faults.Count > 0, $"{topic} fails over without a fault");
 
         // N4: the new home also gets what the mirrors have that it reaches. Apache Kafka gets only a part of that.

@@ -16,27 +16,39 @@ internal static class TransactionChecks
             Invariant.Require("N10", !wasRefused || round.Faults.Count > 0, $"a planned move has aborted {transaction}");
             foreach (var write in writes.Where(write => isSeen && !logs.Has(write) && !logs.Replaces(write)))
             {
-                Invariant.Require("B1", !write.Topic.IsInBundle, $"record {write.Id} is missing from {transaction}");
+                var mayBeSplit = !write.Topic.IsInBundle || round.HasUncutFailover;
+                Invariant.Require("B1", mayBeSplit, $"record {write.Id} is missing from {transaction}");
                 var isExcused = (round.MayFork(write) && !round.WasKnownLost(write)) || round.WasRemoved(write);
                 Invariant.Require("N10", isExcused, $"record {write.Id} is missing from {transaction}");
-                world.Story.Count("records excused: missing from a transaction outside bundles");
+                world.Story.Count("records excused: missing from a transaction without a cut");
             }
         }
     }
 
-    public static async Task RequireExactlyOnceAsync(World world, TopicLogs logs)
+    public static async Task RequireExactlyOnceAsync(World world, Round round, TopicLogs logs)
     {
+        bool IsExcused(object subject)
+        {
+            if (round.HasUncutFailover && !world.History.Settled.Contains(subject) && world.History.Uncut.Add(subject))
+            {
+                world.Story.Count("records excused: repeated or skipped by a bundle without a cut");
+            }
+
+            return world.History.Uncut.Contains(subject);
+        }
+
         var input = world.Plan["app-input"];
         var offset = await world.AskAsync(world.HomeOf(input), "read offsets", client => client.CommittedAsync(BundleJob.Group, input));
         var processed = logs.Records[world.Plan["app-output"]]
             .SelectMany(output => world.History.Writes[output.Id].Transaction!.Input).ToList();
-        var missing = processed.Except(logs.Records[input]).FirstOrDefault();
+        var missing = processed.Except(logs.Records[input]).FirstOrDefault(record => !IsExcused(record));
         Invariant.Require("B2", missing is null, $"the home lacks the input {missing}, but has its output");
         foreach (var record in logs.Records[input].Where(static record => record.Partition == 0))
         {
             var times = processed.Count(record.Equals);
-            Invariant.Require(
-                "B3", times == (record.Offset < offset ? 1 : 0), $"the group is at {offset}, and {record} has {times} outputs");
+            var isRight = times == (record.Offset < offset ? 1 : 0) || IsExcused(record);
+            Invariant.Require("B3", isRight, $"the group is at {offset}, and {record} has {times} outputs");
+            world.History.Settled.UnionWith(record.Offset < offset ? [record] : []);
         }
 
         var committing = world.History.Transactions.Where(static one => one.Commit is not null);
@@ -48,8 +60,9 @@ internal static class TransactionChecks
             // A truncation of the whole input lowers an offset to 0, also one that the commit log has forgotten. That skips nothing.
             var hasLostAllInput = world.History.Transactions.Exists(one =>
                 one.Input is [{ Offset: 0 } first, ..] && !logs.Records[input].Contains(first));
-            var isRight = found == kept || ((found, kept) == (0, -1) && hasLostAllInput);
+            var isRight = found == kept || ((found, kept) == (0, -1) && hasLostAllInput) || IsExcused(group.Key);
             Invariant.Require("B3", isRight, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
+            world.History.Settled.UnionWith(group.Count() == BundleJob.CommitsPerGroup ? [group.Key] : []);
         }
     }
 }

@@ -65,6 +65,7 @@ internal sealed class HomeJob(World world) : TransactionalJob(world, "job")
 internal sealed class BundleJob(World world) : TransactionalJob(world, "app-job")
 {
     public const string Group = "app-group";
+    public const int CommitsPerGroup = 2;
 
     private readonly TopicPlan _input = world.Plan["app-input"];
     private int _commits;
@@ -83,7 +84,7 @@ internal sealed class BundleJob(World world) : TransactionalJob(world, "app-job"
         // After a failover, only the absence of an offset undoes a group's first transactions.
         if (World.Random.Chance(0.3))
         {
-            transaction.Commit = ($"{Group}-{_commits++ / 2}", fetched.Next);
+            transaction.Commit = ($"{Group}-{_commits++ / CommitsPerGroup}", fetched.Next);
             await session.SendOffsetAsync(transaction.Commit.Value.Group, _input, fetched);
         }
     }

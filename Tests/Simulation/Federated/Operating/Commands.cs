@@ -65,7 +65,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.AlterBundle => world.Plan.Has(Feature.Bundle) ? 2 : 0,
         Command.CleanUpTenant => OldCopies().Any() ? 3 : 0,
         Command.Failover => TroubledHomes().Any() ? 25 : 0,
-        Command.MoveTenant => FreeClusters().Any() && !world.Plan.Has(Feature.Bundle) ? 6 : 0,
+        Command.MoveTenant => FreeClusters().Any() ? 6 : 0,
 
         // A topic whose only disk is lost has to be deleted, which would end the run.
         Command.RemoveMirror => world.RegionsOf(_orders).Count > 2 ? 2 : 0,

@@ -7,13 +7,13 @@ internal sealed class SetUp(World world, Fed fed)
 
     /// <summary>The arguments that create a topic with mirrors in all other regions.</summary>
     public static string CreationOf(TopicPlan topic, Plan plan, string home) =>
-        $"topic create {topic} --partitions {TopicPlan.Partitions} {PlacementOf(plan, home)} "
+        $"topic create {topic} --partitions {TopicPlan.Partitions} {PlacementOf(plan, home, topic.IsInBundle)} "
         + string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
 
     /// <summary>The options for a home, and mirrors in all other regions.</summary>
-    public static string PlacementOf(Plan plan, string home) =>
+    public static string PlacementOf(Plan plan, string home, bool isInBundle = false) =>
         $"--home {home} --mirror {string.Join(',', plan.Regions.Except([home]))} "
-        + $"--failover {(plan.Has(Feature.AutoFailover) ? "auto" : "manual")}";
+        + $"--failover {(plan.Has(Feature.AutoFailover) && !(isInBundle && plan.Has(Feature.ApacheKafka)) ? "auto" : "manual")}";
 
     public async Task RunAsync()
     {
@@ -25,7 +25,7 @@ internal sealed class SetUp(World world, Fed fed)
             await fed.UntilDoneAsync($"cluster add {cluster.Name} --region {cluster.Region} --bootstrap {brokers}");
         }
 
-        var regions = PlacementOf(_plan, _plan.Home);
+        var regions = PlacementOf(_plan, _plan.Home, isInBundle: true);
         foreach (var topic in _plan.Topics.Where(static topic => !topic.IsLocal))
         {
             await fed.UntilDoneAsync(CreationOf(topic, _plan, _plan.Home));

@@ -90,9 +90,20 @@ public sealed class ImportRulesTests
     }
 
     [Fact]
-    public void An_imported_cluster_gets_no_bundle()
+    public void An_imported_cluster_of_Apache_Kafka_gets_bundles()
     {
         _ledger.Do(Import);
+        _ledger.Do(new CreateBundle("legacy", "billing", "billing-", [], "eu", ["us"]));
+        Assert.Single(Image.Bundles);
+    }
+
+    [Fact]
+    public void An_imported_cluster_of_our_brokers_gets_no_bundle()
+    {
+        _ledger.Do(new ReserveCluster("ours", "eu"));
+        var slot = Image.Clusters["ours"].Slot;
+        _ledger.Do(ClusterRulesTests.Add("ours") with { Kind = ClusterKind.Federation, BrokerSlot = slot, IsDraining = true });
+        _ledger.Do(Import with { Cluster = "ours" });
         Refused(new CreateBundle("legacy", "billing", "billing-", [], "eu", []), "cannot have bundles");
         Refused(new CreateBundle("legacy", "billing", "billing-", [], "us", ["eu"]), "cannot have bundles");
         _ledger.Do(new CreateBundle("legacy", "billing", "billing-", [], "us", []));
@@ -100,7 +111,7 @@ public sealed class ImportRulesTests
         Refused(mirror, "cannot have bundles");
         _ledger.Do(new PlaceTenant("legacy", "eu"));
         _ledger.Do(mirror);
-        Refused(new PlaceTenant("legacy", "old"), "cannot have bundles");
+        Refused(new PlaceTenant("legacy", "ours"), "cannot have bundles");
     }
 
     [Fact]

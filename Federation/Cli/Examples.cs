@@ -90,6 +90,8 @@ internal static class Examples
         "fed tenant delete acme",
         "fed credential create app --tenant acme -o json > app.json",
         "fed credential rotate app --tenant acme --overlap 3600",
+        "fed credential import --tenant legacy --file passwords.txt",
+        "fed credential import billing shop --tenant legacy --from-cluster",
         "fed client-config --for java --region us app.json > client.properties",
         "fed acl add --tenant acme --principal app --operation read --topic orders- --prefixed",
         "fed acl add --tenant acme --principal app --operation read --group billing",

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Peers;
+using Federation.Gateway.SignIn;
 using Kernel.Ids;
 using Protocol.Transport;
 
@@ -25,14 +26,14 @@ internal sealed class GatewayListener
 
     private readonly GatewayServices _services;
     private readonly FrameServer _server;
-    private readonly ConcurrentDictionary<string, Tenant> _tenants = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string Name, bool IsImplied), Tenant> _tenants = new();
     private readonly SignInListener? _signIn;
     private readonly string _host;
     private readonly int _port;
     private volatile bool _isOpen;
 
-    /// <summary>Whether the clients have to sign in. Otherwise, they all belong to one tenant.</summary>
-    private bool SignsIn => _signIn is { IsOpen: false };
+    /// <summary>Whether the clients need a credential. Otherwise, they all belong to the gateway's tenant.</summary>
+    private bool SignsIn => _signIn is { IsOpen: false } or { Implies.Only: not null };
 
     private GatewayListener(GatewayServices services, IPEndPoint bind, string? host, int? port, SignInListener? signIn)
     {
@@ -88,15 +89,25 @@ internal sealed class GatewayListener
         new(services, signIn.Bind, signIn.AdvertisedHost, signIn.AdvertisedPort, signIn);
 
     /// <summary>The tenant as clients of this listener see it.</summary>
-    public Tenant TenantOf(TenantId tenant)
+    /// <param name="isImplied">Whether the client has used an address of this tenant. It then gets only such addresses.</param>
+    public Tenant TenantOf(TenantId tenant, bool isImplied = false)
     {
+        var key = (tenant.Name, isImplied);
+
         // The gateway may learn of a deletion and of a new tenant with the same name at once.
-        if (_tenants.TryGetValue(tenant.Name, out var known) && known.Incarnation != (_services.Directory.Find(tenant.Name)?.Incarnation ?? 0))
+        if (_tenants.TryGetValue(key, out var known) && known.Incarnation != (_services.Directory.Find(tenant.Name)?.Incarnation ?? 0))
         {
-            Forget(tenant.Name, known);
+            Forget(key, known);
         }
 
-        return _tenants.GetOrAdd(tenant.Name, _ => _services.TenantOf(tenant, SignsIn ? null : _services.Options.ClusterId, _host, _port, _signIn?.Name ?? _services.Options.ListenerName));
+        var (host, name) = (_host, _signIn?.Name ?? _services.Options.ListenerName);
+        if (isImplied)
+        {
+            host = _signIn!.Implies.Hosts.GetValueOrDefault(tenant.Name)?[0] ?? host;
+            name = ImpliedTenants.AddressName(name, tenant.Name);
+        }
+
+        return _tenants.GetOrAdd(key, _ => _services.TenantOf(tenant, SignsIn ? null : _services.Options.ClusterId, host, _port, name));
     }
 
     /// <summary>
@@ -108,11 +119,11 @@ internal sealed class GatewayListener
         {
             var context = _services.SignInContext();
             _server.CloseWhere(handler => handler is SignInConnection connection && connection.HasEnded(context));
-            foreach (var (name, tenant) in _tenants)
+            foreach (var (key, tenant) in _tenants)
             {
-                if (context.Directory.Find(name) is not { } account || account.WhyRefused(context.Region) is not null)
+                if (context.Directory.Find(key.Name) is not { } account || account.WhyRefused(context.Region) is not null)
                 {
-                    Forget(name, tenant);
+                    Forget(key, tenant);
                 }
             }
         }
@@ -127,9 +138,10 @@ internal sealed class GatewayListener
     private static ConnectionRates? RatesOf(int rate) =>
         rate == GatewayOptions.DefaultMaxConnectionRate ? null : new(rate, Math.Max(1, rate / AddressesForFullRate), Math.Max(MinBurst, rate / BurstsPerSecond));
 
-    private void Forget(string name, Tenant tenant)
+    private void Forget((string Name, bool IsImplied) key, Tenant tenant)
     {
-        _tenants.TryRemove(KeyValuePair.Create(name, tenant));
+        var name = key.Name;
+        _tenants.TryRemove(KeyValuePair.Create(key, tenant));
         _services.ForgetTopicIds(name, tenant.Incarnation);
         _services.Schemas.Forget(name);
         _services.Metrics.Forget(name);
@@ -137,8 +149,8 @@ internal sealed class GatewayListener
 
     private IConnectionHandler Accept(AcceptedConnection accepted) =>
         !_isOpen ? TooEarly.Instance
-        : _signIn is null or { IsOpen: true } ? new TenantConnection(accepted, TenantOf(_services.Options.Tenant), TenantConnection.Anonymous, _services)
-        : new SignInConnection(accepted, this, _signIn, _services).WithPass(accepted.Pass);
+        : !SignsIn ? new TenantConnection(accepted, TenantOf(_services.Options.Tenant), TenantConnection.Anonymous, _services)
+        : new SignInConnection(accepted, this, _signIn!, _services).WithPass(accepted.Pass);
 
     /// <summary>Closes the connection of a client that connected before the listener was ready. The client connects again.</summary>
     private sealed class TooEarly : IConnectionHandler

@@ -42,10 +42,12 @@ public sealed class GatewayNode : IAsyncDisposable
 
     /// <summary>The same for a listener with SASL: one that accepts tokens, if there is one.</summary>
     public MemoryListener? SaslInMemory =>
-        _listeners.Where(static listener => listener.SignIn is { ByCertificate: false }).MaxBy(static listener => listener.SignIn!.TakesTokens)?.InMemory;
+        _listeners.Where(static listener => listener.SignIn is { ByCertificate: false, Implies.Only: null })
+            .MaxBy(static listener => listener.SignIn!.TakesTokens)?.InMemory;
 
     /// <summary>The same for a listener on which clients sign in with certificates.</summary>
-    public MemoryListener? CertificatesInMemory => _listeners.Find(static listener => listener.SignIn is { ByCertificate: true })?.InMemory;
+    public MemoryListener? CertificatesInMemory =>
+        _listeners.Find(static listener => listener.SignIn is { ByCertificate: true, Implies.Only: null })?.InMemory;
 
     /// <summary>Whether at least one cluster can be reached. The gateway accepts clients in any case; they retry.</summary>
     public bool IsReady => _services.Clusters.Trouble is null;
@@ -123,6 +125,13 @@ public sealed class GatewayNode : IAsyncDisposable
         foreach (var listener in Options.SignInListeners)
         {
             _listeners.Add(GatewayListener.Open(_services, listener));
+            if (listener.Implies.Only is { } tenant)
+            {
+                Options.Logger.LogInformation(
+                    "region {Region}: tenant {Tenant} is served on {EndPoint}", Options.Region, tenant, _listeners[^1].EndPoint);
+                continue;
+            }
+
             if (listener.IsOpen)
             {
                 Options.Logger.LogInformation("region {Region}: tenant {Tenant} is served with TLS on {EndPoint}", Options.Region, Options.Tenant, _listeners[^1].EndPoint);

@@ -4,6 +4,7 @@ using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Authentication;
 using Federation.Gateway.Peers;
+using Federation.Gateway.SignIn;
 using Federation.Gateway.Tokens;
 using Federation.Gateway.Upstream;
 using Kernel.Ids;
@@ -41,6 +42,9 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
 
     /// <summary>The clusters of other regions, for writes to topics whose home is there.</summary>
     public HomeClusters Homes { get; } = new(options, metrics, clusters.Members);
+
+    /// <summary>The imported clusters that check passwords.</summary>
+    public PasswordClusters PasswordClusters { get; } = new(options, clusters.Members);
 
     /// <summary>The schemas that tenants have registered.</summary>
     public RegisteredSchemas Schemas { get; } = new(options);
@@ -104,6 +108,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     {
         Answers.Dispose();
         Schemas.Dispose();
+        PasswordClusters.Dispose();
         await LastUses.DisposeAsync().ConfigureAwait(false);
         await Peers.DisposeAsync().ConfigureAwait(false);
         await clusters.DisposeAsync().ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Federation.Core.Tenancy.Authentication;
+using Federation.Gateway.SignIn;
 using Protocol.Transport;
 
 namespace Federation.Gateway;
@@ -34,6 +35,9 @@ public sealed record SignInListener
 
     /// <summary>Clients do not sign in: all of them belong to <see cref="GatewayOptions.Tenant"/>.</summary>
     public bool IsOpen { get; init; }
+
+    /// <summary>The tenants whose clients need not name them here. With <see cref="IsOpen"/>, it replaces the gateway's tenant.</summary>
+    internal ImpliedTenants Implies { get; init; } = ImpliedTenants.None;
 
     /// <summary>
     /// Whether clients may sign in with tokens (SASL/OAUTHBEARER). An attacker who reads a token on the network can use it. So the listener has to use TLS, or

@@ -42,6 +42,11 @@ public interface IConnectionHandler
     /// </summary>
     bool IsLastRequestUnfinished => false;
 
+    /// <summary>Called before <see cref="OnEncrypted"/>, with the host name that the client has asked for (SNI); empty for none.</summary>
+    void OnServerName(string host)
+    {
+    }
+
     /// <summary>Called once on servers with TLS, after the handshake and before the first request.</summary>
     /// <param name="client">The client's certificate, checked against the server's options; null if the client has none.</param>
     void OnEncrypted(X509Certificate2? client)

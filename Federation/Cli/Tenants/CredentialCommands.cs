@@ -15,6 +15,7 @@ internal static class CredentialCommands
         credential.Aliases.Add("credentials");
         credential.Add(Create());
         credential.Add(Rotate());
+        credential.Add(PasswordImportCommand.Build(Tenant));
         credential.Add(new Command("revoke", "Removes a credential and closes its connections in all regions") { Name, Tenant }.Does(async (client, parsed, _, cancel) =>
         {
             var (_, code) = await client.DeleteAsync(PathOf(parsed), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);

@@ -280,6 +280,8 @@ internal static class TenantCommands
         .. tenant.ImportedFrom is { } origin ? [["imported from", origin]] : Array.Empty<string[]>(),
         .. (tenant.Stored ?? []).Select(static stored => new[] { $"stored in {stored.Region}", $"{stored.Text}, the quota for each region" }),
         .. tenant.Credentials.Select(c => new[] { "credential", $"{c.Name}: user name {c.Username}, principal User:{c.Principal}" }),
+        .. tenant.Credentials.Where(static c => c.ImportedPassword is not null)
+            .Select(static c => new[] { "imported password", $"{c.Name}: {PasswordImportCommand.StateOf(c)}" }),
         .. tenant.Uses is { } uses ? Fields(uses, tenant.Credentials) : [],
         .. tenant.Direct is { } direct ? Fields(direct) : [],
     ];

@@ -35,6 +35,7 @@ internal static class AuditWords
         ("POST", "tenants/*/policies", "Set a policy"),
         ("POST", "tenants/*/credentials", "Create a credential"),
         ("POST", "tenants/*/credentials/*/rotate", "Rotate a password"),
+        ("POST", "tenants/*/passwords", "Import passwords"),
         ("DELETE", "tenants/*/credentials/*", "Revoke a credential"),
         ("POST", "tenants/*/acls", "Add an ACL"),
         ("POST", "tenants/*/acls/remove", "Remove an ACL"),

@@ -128,6 +128,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             Name = credential.Name,
             Principal = credential.Principal,
             Username = credential.UserName,
+            ImportedPassword = credential.Secrets.Imported switch { null => null, { Cluster: null } => "stored", _ => "cluster" },
             PreviousPasswordUntil = credential.PreviousAt(clock.WallMs) is null ? null
                 : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(credential.PreviousUntilMs, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
         })],

@@ -81,6 +81,7 @@ internal static class TenantEndpoints
             return tenant is null || export.Tenants.Length > 0 ? Results.Json(export with { Notes = [.. export.Notes, .. warnings] }, ApplyJson.Default.ExportResult) : NoTenant(tenant);
         }).Produces<ExportResult>().For(Scope.Tenant);
 
+        PasswordImports.Map(app, control);
         AclEndpoints.Map(app, tenants.Ledger, control.Access);
         PolicyEndpoints.Map(app, tenants.Ledger, control.Access);
 

@@ -223,6 +223,11 @@ public static class ClusterRules
             return spread.Reply.Error == FederationError.None ? Accept([.. spread.Records, removed]) : spread;
         }
 
+        if (tenants.Count == 0 && ImportedPasswordRules.WhyNeeded(image, cluster) is { } passwords)
+        {
+            return Refuse(FederationError.Conflict, passwords);
+        }
+
         var named = tenants.Take(MaxNamedTenants).Select(static account => account.State == TenantState.Deleted ? $"{account.Id} (being deleted)" : account.Id.Name);
         return tenants.Count == 0 ? Accept(removed) : Refuse(
             FederationError.Conflict,

@@ -21,6 +21,7 @@ public abstract partial record FederationCommand
     [JsonDerivedType(typeof(CreateCredential), "createCredential")]
     [JsonDerivedType(typeof(RotateCredential), "rotateCredential")]
     [JsonDerivedType(typeof(RevokeCredential), "revokeCredential")]
+    [JsonDerivedType(typeof(ImportPassword), "importPassword")]
     [JsonDerivedType(typeof(ChangeAcls), "changeAcls")]
     [JsonDerivedType(typeof(SetPolicy), "setPolicy")]
     [JsonDerivedType(typeof(SetLagLimits), "setLagLimits")]
@@ -97,6 +98,16 @@ public abstract partial record FederationCommand
 
     /// <summary>Removes a credential. Connections that signed in with it are closed.</summary>
     public sealed record RevokeCredential(string Tenant, string Name) : OfCredential(Tenant, Name);
+
+    /// <summary>Lets a user keep the password of an earlier cluster. Connected clients stay connected.</summary>
+    public sealed record ImportPassword(string Tenant, string Name, ImportedPassword Password) : OfTenant(Tenant)
+    {
+        /// <summary>The secrets of a new credential, if the user has none; null: such a user is refused.</summary>
+        public CredentialSecrets? IfMissing { get; init; }
+
+        /// <summary>If a gateway has learned the password: the credential's generation when the cluster accepted it.</summary>
+        public long? CheckedGeneration { get; init; }
+    }
 
     /// <summary>Adds and removes ACLs of a tenant. Adding an ACL that exists, or removing one that does not, changes nothing.</summary>
     public sealed record ChangeAcls(string Tenant, IReadOnlyList<Acl> Added, IReadOnlyList<Acl> Removed) : OfTenant(Tenant);

@@ -17,6 +17,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(CredentialCreated), "credentialCreated")]
     [JsonDerivedType(typeof(CredentialRotated), "credentialRotated")]
     [JsonDerivedType(typeof(CredentialRevoked), "credentialRevoked")]
+    [JsonDerivedType(typeof(PasswordImported), "passwordImported")]
     [JsonDerivedType(typeof(AclsChanged), "acls")]
     [JsonDerivedType(typeof(PolicySet), "policy")]
     [JsonDerivedType(typeof(GroupChanged), "group")]
@@ -53,6 +54,9 @@ public abstract partial record FederationRecord
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool KeepsSessions { get; init; }
     }
+
+    /// <summary>A credential also has the password of an earlier cluster.</summary>
+    public sealed record PasswordImported(string Tenant, string Name, ImportedPassword Password) : OfTenant(Tenant);
 
     /// <summary>A credential was revoked.</summary>
     public sealed record CredentialRevoked(string Tenant, string Name) : OfTenant(Tenant);

@@ -6,6 +6,8 @@ using Federation.Core.Connections;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Authentication;
 using Federation.Core.Tenancy.Authentication.Tokens;
+using Federation.Gateway.Peers;
+using Federation.Gateway.SignIn;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -28,7 +30,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
     private readonly long _since = Environment.TickCount64;
 
-    // A sign-in with a bearer token ends on the thread pool, while the event loop may close the connection.
+    // A sign-in with a bearer token or an imported password ends on the thread pool, while the event loop may close the connection.
     private readonly Lock _gate = new();
     private bool _isClosed;
     private volatile bool _isVerifying;
@@ -36,6 +38,9 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     private int _requests;
     private string? _mechanism;
     private ISaslExchange? _exchange;
+    private ImportedSignIn? _atCluster;
+    private bool _isClusterSilent;
+    private string? _tenant = options.Implies.Only;
     private bool _takesBareTokens;
     private bool _hasFailed;
     private volatile bool _isOverQuota;
@@ -54,6 +59,8 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
     /// <inheritdoc />
     public ClientStatus Status => (_inner?.Status ?? default) with { Refusal = _refusal, IsOverQuota = _isOverQuota };
+
+    private SignInContext Context => services.SignInContext() with { Tenant = _tenant };
 
     private int MaxTokenBytes => _mechanism == SaslMechanisms.OAuthBearer ? TenantLimits.MaxBearerTokenBytes : TenantLimits.MaxSaslTokenBytes;
 
@@ -88,8 +95,11 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
             return new(Refuse($"more than {TenantLimits.MaxUnauthenticatedRequests} requests without signing in"));
         }
 
-        return _takesBareTokens ? TakeBareTokenAsync(frame) : SignInAsync(frame, closed);
+        return _takesBareTokens ? TakeBareTokenAsync(frame, closed) : SignInAsync(frame, closed);
     }
+
+    /// <inheritdoc />
+    public void OnServerName(string host) => _tenant = options.Implies.Of(host);
 
     /// <inheritdoc />
     public void OnEncrypted(X509Certificate2? client)
@@ -97,7 +107,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         if (options.ByCertificate && client is not null)
         {
             _mechanism = "a certificate";
-            Follow(services.SignInContext().AdmitCertificate(
+            Follow(_tenant is not null ? AdmitSubject(client) : Context.AdmitCertificate(
                 CommonNameOf(client), new DateTimeOffset(client.NotBefore).ToUnixTimeMilliseconds(), new DateTimeOffset(client.NotAfter).ToUnixTimeMilliseconds()));
 
             // The client does not wait for an answer to its certificate.
@@ -169,6 +179,14 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         return "";
     }
 
+    private SaslStep AdmitSubject(X509Certificate2 client)
+    {
+        var subject = CertificateSubject.TextOf(client.SubjectName);
+        return (options.Implies.Rules is { } rules ? rules.PrincipalOf(subject) : subject) is { } principal
+            ? Context.AdmitPrincipal(principal, new DateTimeOffset(client.NotAfter).ToUnixTimeMilliseconds())
+            : SaslStep.Failed($"none of the listener's principal-rules matches {subject}");
+    }
+
     private static bool IsSignIn(ReceivedFrame frame) =>
         frame.Bytes.Length >= sizeof(short) && (ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame.Bytes.Span) is ApiKey.SaslHandshake or ApiKey.SaslAuthenticate;
 
@@ -178,6 +196,16 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         {
             var reader = new WireReader(frame.Bytes);
             var header = RequestHeader.Read(ref reader);
+
+            // Other gateways check this one also while its tenant may not connect.
+            if (options.IsOpen && _inner is null && header.ClientId != PeerWatch.ClientId)
+            {
+                _mechanism = "no credential";
+                Follow(Context.AdmitPrincipal(TenantConnection.Anonymous, long.MaxValue));
+                _ = HasRoomAsync();
+                return HandleAsync(frame, closed);
+            }
+
             var body = frame.Bytes[reader.Position..];
             services.Metrics.Request((ApiKey)header.ApiKey, frame.Bytes.Length);
             switch ((ApiKey)header.ApiKey)
@@ -193,7 +221,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
                 case ApiKey.SaslAuthenticate when SaslAuthenticateRequest.Versions.Contains(header.ApiVersion) && _exchange is not null:
                     using (frame)
                     {
-                        return AuthenticateAsync(header, Read<SaslAuthenticateRequest>(body, header.ApiVersion));
+                        return AuthenticateAsync(header, Read<SaslAuthenticateRequest>(body, header.ApiVersion), closed);
                     }
 
                 default:
@@ -240,18 +268,26 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
         _mechanism = request.Mechanism;
         _exchange = _mechanism == SaslMechanisms.OAuthBearer
-            ? new OAuthBearerExchange(services.SignInContext())
-            : SaslMechanisms.Begin(_mechanism, services.SignInContext(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes)));
+            ? new OAuthBearerExchange(Context)
+            : SaslMechanisms.Begin(_mechanism, Context, Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes)));
         _takesBareTokens = header.ApiVersion == 0;
         return Write(header, response);
     }
 
-    private List<string> Mechanisms() =>
-        options.ByCertificate ? [] : services.Tokens is null || !options.TakesTokens ? [.. options.Mechanisms] : [.. options.Mechanisms, SaslMechanisms.OAuthBearer];
-
-    private async ValueTask<Answer> AuthenticateAsync(RequestHeader header, SaslAuthenticateRequest request)
+    private List<string> Mechanisms()
     {
-        var step = await TakeAsync(request.AuthBytes.Span).ConfigureAwait(false);
+        if (options.ByCertificate || options.IsOpen)
+        {
+            return [];
+        }
+
+        var takesTokens = services.Tokens is not null && options.TakesTokens;
+        return takesTokens ? [.. options.Mechanisms, SaslMechanisms.OAuthBearer] : [.. options.Mechanisms];
+    }
+
+    private async ValueTask<Answer> AuthenticateAsync(RequestHeader header, SaslAuthenticateRequest request, CancellationToken closed)
+    {
+        var step = await TakeAsync(request.AuthBytes.Span, closed).ConfigureAwait(false);
         if (step.Failure is null)
         {
             if (!await HasRoomAsync().ConfigureAwait(false))
@@ -263,7 +299,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         }
 
         await Task.Delay(services.Options.FailedSignInDelay, services.Options.Clock.Provider).ConfigureAwait(false);
-        if (_isOverQuota)
+        if (_isOverQuota || _isClusterSilent)
         {
             // Close without an answer, so that clients connect again. After an error, most of them would give up.
             return Answer.Close;
@@ -272,12 +308,12 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         return Write(header, new SaslAuthenticateResponse { ErrorCode = (short)ErrorCode.SaslAuthenticationFailed, ErrorMessage = step.Failure }) with { CloseAfter = true };
     }
 
-    private async ValueTask<Answer> TakeBareTokenAsync(ReceivedFrame frame)
+    private async ValueTask<Answer> TakeBareTokenAsync(ReceivedFrame frame, CancellationToken closed)
     {
         ValueTask<SaslStep> taken;
         using (frame)
         {
-            taken = TakeAsync(frame.Bytes.Span);
+            taken = TakeAsync(frame.Bytes.Span, closed);
         }
 
         var step = await taken.ConfigureAwait(false);
@@ -291,20 +327,46 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         return Answer.Close;
     }
 
-    private ValueTask<SaslStep> TakeAsync(ReadOnlySpan<byte> token)
+    private ValueTask<SaslStep> TakeAsync(ReadOnlySpan<byte> token, CancellationToken closed)
     {
+        if (_tenant is not null && _exchange is not OAuthBearerExchange && token.Length <= MaxTokenBytes)
+        {
+            var bytes = token.ToArray();
+            return VerifyAsync(() => CheckPasswordAsync(bytes, closed));
+        }
+
         var step = token.Length > MaxTokenBytes ? SaslStep.Failed($"the SASL token is longer than {MaxTokenBytes} bytes") : _exchange!.Next(token);
-        return step.Bearer is { } bearer ? VerifyAsync((OAuthBearerExchange)_exchange!, bearer) : new(Follow(step));
+        return step.Bearer is { } bearer && _exchange is OAuthBearerExchange exchange
+            ? VerifyAsync(async () => exchange.Finish(await services.Tokens!.VerifyAsync(bearer).ConfigureAwait(false)))
+            : new(Follow(step));
     }
 
-    private async ValueTask<SaslStep> VerifyAsync(OAuthBearerExchange exchange, string bearer)
+    private async Task<SaslStep> CheckPasswordAsync(byte[] token, CancellationToken closed)
     {
-        // Reading a long token and checking its signature would delay the other connections of the event loop.
+        if (_atCluster is null)
+        {
+            var step = _exchange!.Next(token);
+            if (step.Unchecked is not { } user)
+            {
+                return step;
+            }
+
+            _atCluster = new(services, user, _mechanism!);
+        }
+
+        var answer = await _atCluster.NextAsync(token, closed).ConfigureAwait(false);
+        _isClusterSilent = answer is null;
+        return answer ?? SaslStep.Failed("the cluster that checks this password has not answered");
+    }
+
+    private async ValueTask<SaslStep> VerifyAsync(Func<Task<SaslStep>> verify)
+    {
+        // The signature of a long token, or the slow hash of a password, would delay the other connections of the event loop.
         _isVerifying = true;
-        var verdict = await Task.Run(() => services.Tokens!.VerifyAsync(bearer)).ConfigureAwait(false);
+        var verdict = await Task.Run(verify).ConfigureAwait(false);
         lock (_gate)
         {
-            var step = _isClosed ? SaslStep.Failed("the connection was closed") : Follow(exchange.Finish(verdict));
+            var step = _isClosed ? SaslStep.Failed("the connection was closed") : Follow(verdict);
             _isVerifying = false;
             return step;
         }
@@ -340,9 +402,10 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         }
 
         _exchange = null;
+        _atCluster = null;
         _takesBareTokens = false;
         var maxSession = services.Options.MaxSession;
-        if (maxSession > TimeSpan.Zero)
+        if (maxSession > TimeSpan.Zero && !options.IsOpen)
         {
             identity = identity with { ExpiresAtMs = Math.Min(identity.ExpiresAtMs, services.Options.Clock.WallMs + (long)maxSession.TotalMilliseconds) };
         }
@@ -350,7 +413,8 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         Volatile.Write(ref _identity, identity);
         if (_inner is null)
         {
-            var inner = new TenantConnection(accepted, listener.TenantOf(identity.Tenant), identity.Principal, services, signsIn: true);
+            var tenant = listener.TenantOf(identity.Tenant, isImplied: _tenant is not null);
+            var inner = new TenantConnection(accepted, tenant, identity.Principal, services, signsIn: !options.IsOpen);
             if (inner.Refusal is { } refusal && !inner.MayWait)
             {
                 NoteOverQuota(inner, refusal);

@@ -42,6 +42,9 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
     /// <summary>The name of the cluster; null for the region's default cluster.</summary>
     public string? Cluster { get; init; }
 
+    /// <summary>Whether the link signs in at the brokers. Otherwise the caller has to.</summary>
+    public bool SignsIn { get; init; } = true;
+
     /// <summary>Opens a connection. Throws <see cref="IOException"/> when the link or the broker cannot be reached.</summary>
     /// <param name="broker">The broker's id; null for any broker.</param>
     /// <param name="names">Translates the names of an imported cluster, which the link does not do; null for any other cluster.</param>
@@ -52,7 +55,7 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
         var (call, channel, index) = Open(isOfTenant);
         try
         {
-            var first = new TunnelBytes { Cluster = Cluster ?? "" };
+            var first = new TunnelBytes { Cluster = Cluster ?? "", WithoutSignIn = !SignsIn };
             if (broker is { } id)
             {
                 first.Broker = id;

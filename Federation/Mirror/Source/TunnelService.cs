@@ -14,7 +14,7 @@ namespace Federation.Mirror.Source;
 internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.BrokerTunnelBase, IAsyncDisposable
 {
     private const int ChunkBytes = 64 * 1024;
-    private readonly Dictionary<string, TunnelCluster> _clusters = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Name, bool WithoutSignIn), TunnelCluster> _clusters = [];
     private readonly CancellationTokenSource _stopping = new();
 
     /// <summary>Ends all connections. Otherwise the server would wait for them when it stops.</summary>
@@ -34,7 +34,8 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
         Stream connected;
         try
         {
-            connected = await ClusterOf(asked).ConnectAsync(first.HasBroker ? first.Broker : null, cancel).ConfigureAwait(false);
+            connected = await ClusterOf(asked, first.WithoutSignIn)
+                .ConnectAsync(first.HasBroker ? first.Broker : null, cancel).ConfigureAwait(false);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
@@ -72,15 +73,16 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
         }
     }
 
-    private TunnelCluster ClusterOf(LinkEnd asked)
+    private TunnelCluster ClusterOf(LinkEnd asked, bool withoutSignIn)
     {
         var address = options.AddressOf(asked);
+        address = withoutSignIn ? address with { Access = new() { Tls = address.Access?.Tls } } : address;
         lock (_clusters)
         {
-            if (!_clusters.TryGetValue(asked.Cluster, out var cluster) || cluster.Address != address)
+            if (!_clusters.TryGetValue((asked.Cluster, withoutSignIn), out var cluster) || cluster.Address != address)
             {
                 _ = cluster?.DisposeAsync().AsTask();
-                _clusters[asked.Cluster] = cluster = new(address, options.Settings.ConnectLimit);
+                _clusters[(asked.Cluster, withoutSignIn)] = cluster = new(address, options.Settings.ConnectLimit);
             }
 
             return cluster;

@@ -15,7 +15,7 @@ internal sealed class BridgePart : IRegionPart
 
     public static async Task<BridgePart> StartAsync(RegionContext context, HttpRole role, GatewayNode gateway, CancellationToken cancel)
     {
-        var (listeners, logger) = (context.Options.Gateways[0].Listeners, context.Logger("bridge"));
+        var (listeners, logger) = (context.Options.Gateways[0].SharedListeners, context.Logger("bridge"));
         var options = new BridgeOptions
         {
             Open = role.AllowsAnonymous ? gateway.OpenInMemory : null,

@@ -7,6 +7,7 @@ using Federation.Core.Routing;
 using Federation.Gateway;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Quotas;
+using Federation.Gateway.SignIn;
 using Federation.Standalone.Regions;
 using Federation.Standalone.Run;
 using Kernel.Ids;
@@ -46,8 +47,10 @@ internal sealed class GatewayPart : IRegionPart
     {
         var region = context.Region;
         var ledger = context.Ledger;
-        var open = role.Listeners.FirstOrDefault(static listener => listener.Security == ListenerSecurity.Open);
-        IReadOnlyList<SignInListener> signIn = [.. role.Listeners.Where(static listener => listener.Security != ListenerSecurity.Open).Select(listener => SignIn(listener, context.Logger("gateway")))];
+        var open = role.SharedListeners.FirstOrDefault(static listener => listener.Security == ListenerSecurity.Open);
+        IReadOnlyList<SignInListener> signIn = [.. role.Listeners
+            .Where(static listener => listener.Security != ListenerSecurity.Open || listener.Implies.Only is not null)
+            .Select(listener => SignIn(listener, context.Logger("gateway")))];
         var leases = quotas?.Open($"gateway/{role.Number}");
         var options = new GatewayOptions
         {
@@ -101,7 +104,8 @@ internal sealed class GatewayPart : IRegionPart
 
     /// <summary>The listener with SASL authentication, to show with new credentials: one with TLS if there is one; null if the region has none.</summary>
     public static SignInAddress? SignInOf(RegionOptions region) =>
-        region.Gateways.SelectMany(static gateway => gateway.Listeners).Where(IsSignIn).MaxBy(static listener => listener.Security == ListenerSecurity.Sasl) is { } listener
+        region.Gateways.SelectMany(static gateway => gateway.SharedListeners).Where(IsSignIn)
+            .MaxBy(static listener => listener.Security == ListenerSecurity.Sasl) is { } listener
             ? new(listener.Address, listener.Security == ListenerSecurity.Sasl ? "SASL_SSL" : "SASL_PLAINTEXT", listener.Certificate?.Ca) { Inside = listener.InsideAddress }
             : null;
 
@@ -122,7 +126,7 @@ internal sealed class GatewayPart : IRegionPart
         return new GatewayAddresses(
             gateway.Number,
             $"{scheme}://{listener.InsideAddress ?? listener.Address}",
-            gateway.Listeners.ToImmutableSortedDictionary(static l => l.Name, static l => l.Address, StringComparer.Ordinal)).Entries;
+            gateway.Listeners.SelectMany(AddressesOf).ToImmutableSortedDictionary(StringComparer.Ordinal)).Entries;
     }
 
     public IReadOnlyList<Finding> Findings() =>
@@ -181,6 +185,13 @@ internal sealed class GatewayPart : IRegionPart
         return peers;
     }
 
+    private static IEnumerable<KeyValuePair<string, string>> AddressesOf(ListenerOptions listener) =>
+    [
+        new(listener.Implies.Only is { } only ? ImpliedTenants.AddressName(listener.Name, only) : listener.Name, listener.Address),
+        .. listener.Implies.Hosts.Select(tenant =>
+            KeyValuePair.Create(ImpliedTenants.AddressName(listener.Name, tenant.Key), $"{tenant.Value[0]}:{listener.Advertised.Port}")),
+    ];
+
     private static string SchemeOf(ListenerOptions listener) => listener.Security switch
     {
         ListenerSecurity.Open or ListenerSecurity.SaslPlaintext => GatewayPeer.Plaintext,
@@ -197,7 +208,8 @@ internal sealed class GatewayPart : IRegionPart
         AdvertisedHost = listener.Advertised.Host,
         AdvertisedPort = listener.Advertised.Port,
         ByCertificate = listener.Security == ListenerSecurity.Mtls,
-        IsOpen = listener.Security == ListenerSecurity.Tls,
+        IsOpen = listener.Security is ListenerSecurity.Tls or ListenerSecurity.Open,
+        Implies = listener.Implies,
         Tls = listener.OpenTls(logger),
         Proxy = listener.Proxy,
     };

@@ -7,6 +7,7 @@ using Federation.Control.Events;
 using Federation.Control.Peers;
 using Federation.Core.Regions;
 using Federation.Gateway;
+using Federation.Gateway.SignIn;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
@@ -58,6 +59,9 @@ public sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint A
 
     /// <summary>How a gateway's listener accepts the PROXY protocol; null: it does not.</summary>
     public ProxyProtocol? Proxy { get; init; }
+
+    /// <summary>The tenants that a gateway's listener implies.</summary>
+    internal ImpliedTenants Implies { get; init; } = ImpliedTenants.None;
 
     /// <summary>The networks of the load balancers whose X-Forwarded-For a listener for HTTP or gRPC trusts.</summary>
     public IReadOnlyList<IPNetwork> ProxyNetworks { get; init; } = [];
@@ -187,6 +191,9 @@ public sealed record GatewayRole
 
     public required IReadOnlyList<ListenerOptions> Listeners { get; init; }
 
+    /// <summary>The listeners that do not belong to one tenant.</summary>
+    internal IEnumerable<ListenerOptions> SharedListeners => Listeners.Where(static listener => listener.Implies.Only is null);
+
     /// <summary>How clients sign in with tokens of an identity provider; null: they cannot.</summary>
     public TokenOptions? Tokens { get; init; }
 
@@ -282,7 +289,8 @@ public sealed record RegionOptions
     /// <summary>The addresses of these roles for other machines.</summary>
     public RegionAddresses Addresses => new(Region)
     {
-        Kafka = Gateways.SelectMany(static gateway => gateway.Listeners).Where(static listener => listener.Security is ListenerSecurity.Open or ListenerSecurity.Tls)
+        Kafka = Gateways.SelectMany(static gateway => gateway.SharedListeners)
+            .Where(static listener => listener.Security is ListenerSecurity.Open or ListenerSecurity.Tls)
             .MinBy(static listener => listener.Security)?.Address,
         SignIn = Parts.GatewayPart.SignInOf(this),
         Broker = Brokers.FirstOrDefault(static broker => !broker.IsOnlyController)?.Listeners[0].Address,
@@ -309,8 +317,13 @@ public sealed record RegionOptions
         .. One(Metrics, "metrics"),
     ];
 
-    private static string ClientsOf(ListenerOptions listener) =>
-        listener.Security is ListenerSecurity.Open or ListenerSecurity.Tls ? $"Kafka clients without a credential (tenant {TenantId.Development})" : "tenants' Kafka clients";
+    private static string ClientsOf(ListenerOptions listener) => listener switch
+    {
+        { Implies.Only: { } tenant } => $"Kafka clients of tenant {tenant}",
+        { Security: ListenerSecurity.Open or ListenerSecurity.Tls } =>
+            $"Kafka clients without a credential (tenant {TenantId.Development})",
+        _ => "tenants' Kafka clients",
+    };
 
     private static IEnumerable<(ListenerOptions, string)> One(ListenerOptions? listener, string use) => listener is null ? [] : [(listener, use)];
 }

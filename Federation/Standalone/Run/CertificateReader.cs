@@ -88,6 +88,14 @@ internal sealed class CertificateReader(TlsFiles? machine)
         return certificate is null ? null : certificate with { ClientAuthority = machine.Authority };
     }
 
+    /// <summary>Whether a client that asks for a host name gets a certificate that is valid for it.</summary>
+    public static bool IsValidFor(ListenerCertificate certificates, string host) =>
+        certificates.Others.Prepend(certificates.Files).Any(files =>
+        {
+            using var certificate = Open(section: null, files);
+            return certificate?.MatchesHostname(host, allowCommonName: certificates.Others.Count == 0) == true;
+        });
+
     /// <summary>The file with the CA certificates that sign clients' certificates; null for a listener that asks for none, and after a mistake.</summary>
     /// <param name="isRequired">Whether all clients of the listener need a certificate.</param>
     /// <param name="isPossible">Whether clients of the listener can have a certificate.</param>

@@ -264,7 +264,8 @@ internal sealed class ListenerReader
             ("sasl", ListenerSecurity.Sasl),
             ("sasl-plaintext", ListenerSecurity.SaslPlaintext),
             ("mtls", ListenerSecurity.Mtls));
-        return WithCertificates(section, listener, security);
+        listener = WithCertificates(section, listener, security);
+        return listener with { Implies = ImpliedTenantsReader.Read(section, listener) };
     }
 
     private ListenerOptions WithCertificates(ConfigNode section, ListenerOptions listener, ListenerSecurity security)

@@ -135,6 +135,16 @@ public sealed record RotateCredentialBody
     public long? OverlapSeconds { get; init; }
 }
 
+/// <summary>Body of `POST /v1/tenants/{tenant}/passwords`, with one of its members. Users without a credential get one.</summary>
+public sealed record ImportPasswordsBody
+{
+    /// <summary>The present passwords, by user name.</summary>
+    public Dictionary<string, string>? Passwords { get; init; }
+
+    /// <summary>The users whose passwords the imported cluster checks; empty: all that have no imported password yet.</summary>
+    public string[]? FromCluster { get; init; }
+}
+
 /// <summary>A credential without its password, which can never be read again.</summary>
 public sealed record CredentialResource
 {
@@ -146,6 +156,9 @@ public sealed record CredentialResource
 
     /// <summary>How long the password from before the last rotation stays valid; absent if it is not.</summary>
     public DateTimeOffset? PreviousPasswordUntil { get; init; }
+
+    /// <summary>"stored", or "cluster" while the imported cluster checks it; absent if the user has no imported password.</summary>
+    public string? ImportedPassword { get; init; }
 }
 
 /// <summary>A new password, and everything else that a client needs to connect. Shown only this once.</summary>
@@ -216,6 +229,7 @@ public sealed record AclList(AclBody[] Acls)
 [JsonSerializable(typeof(TenantRemovalPlan))]
 [JsonSerializable(typeof(CreateCredentialBody))]
 [JsonSerializable(typeof(RotateCredentialBody))]
+[JsonSerializable(typeof(ImportPasswordsBody))]
 [JsonSerializable(typeof(CredentialResource[]))]
 [JsonSerializable(typeof(IssuedCredential))]
 [JsonSerializable(typeof(AclBody))]

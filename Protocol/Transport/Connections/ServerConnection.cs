@@ -184,6 +184,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         if (!_isEncrypted && Socket is TlsSocket tls)
         {
             _isEncrypted = true;
+            _handler.OnServerName(tls.ServerName);
             _handler.OnEncrypted(tls.ClientCertificate);
         }
 

@@ -97,7 +97,7 @@ internal static class RouteRights
         [
             "POST /v1/mirrors/verify", "POST /v1/tenants/{tenant}/acls", "POST /v1/tenants/{tenant}/acls/remove",
             "POST /v1/tenants/{tenant}/credentials", "DELETE /v1/tenants/{tenant}/credentials/{name}",
-            "POST /v1/tenants/{tenant}/credentials/{name}/rotate",
+            "POST /v1/tenants/{tenant}/credentials/{name}/rotate", "POST /v1/tenants/{tenant}/passwords",
         ],
         [Right.ListRecords] =
         [

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Kernel.Ids;
 
 namespace Federation.Core.Tenancy.Accounts;
@@ -32,4 +33,9 @@ public sealed record Credential(TenantId Tenant, string Name, string Principal, 
 
 /// <summary>Everything stored about one password. A SASL mechanism whose part is null cannot be used.</summary>
 /// <param name="Hash">For SASL/PLAIN and HTTP.</param>
-public sealed record CredentialSecrets(ScramKeys? Sha256, ScramKeys? Sha512, PasswordHash? Hash);
+public sealed record CredentialSecrets(ScramKeys? Sha256, ScramKeys? Sha512, PasswordHash? Hash)
+{
+    /// <summary>A second password, which works only at the tenant's own listeners; null: none. A rotation replaces both.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImportedPassword? Imported { get; init; }
+}

@@ -54,6 +54,7 @@ public static class TenantRules
             FederationCommand.RevokeCredential revoke => account.Credentials.ContainsKey(revoke.Name)
                 ? Accept(new FederationRecord.CredentialRevoked(revoke.Tenant, revoke.Name))
                 : NoCredential(account, revoke.Name),
+            FederationCommand.ImportPassword import => ImportedPasswordRules.Decide(image, account, import),
             FederationCommand.ChangeAcls change => Change(account, change),
             FederationCommand.SetPolicy set => PolicyRules.Decide(account, set),
             FederationCommand.OfGroup group => Consumers.GroupRules.Decide(account, group, now),
@@ -93,6 +94,9 @@ public static class TenantRules
                     Generation = rotated.KeepsSessions ? credential.Generation : image.Version,
                     PreviousGeneration = credential.Generation,
                 })
+                : null,
+            FederationRecord.PasswordImported imported => account?.Credentials.GetValueOrDefault(imported.Name) is { } credential
+                ? With(account, credential with { Secrets = credential.Secrets with { Imported = imported.Password } })
                 : null,
             FederationRecord.CredentialRevoked revoked => account is null ? null : account with { Credentials = account.Credentials.Remove(revoked.Name) },
             FederationRecord.AclsChanged changed => account is null ? null : account with { Acls = account.Acls.Without(changed.Removed).With(changed.Added) },
@@ -225,7 +229,7 @@ public static class TenantRules
             ]);
     }
 
-    private static Decision<FederationRecord, FederationReply> Create(TenantAccount account, FederationCommand.CreateCredential create) =>
+    internal static Decision<FederationRecord, FederationReply> Create(TenantAccount account, FederationCommand.CreateCredential create) =>
         !IsName(create.Name) ? Refuse(FederationError.Invalid, $"'{create.Name}' is not a credential's name: {Names}")
         : !IsPrincipal(create.Principal) ? Refuse(FederationError.Invalid, $"'{create.Principal}' is not a principal's name: {Principals}")
         : account.Credentials.ContainsKey(create.Name) ? Refuse(

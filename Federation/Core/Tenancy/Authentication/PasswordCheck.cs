@@ -13,8 +13,12 @@ public static class PasswordCheck
     /// <param name="onHash">Called for each hash that is computed, so that a test can count them.</param>
     /// <returns>The credential, and whether the password is the one before the last rotation.</returns>
     public static (Credential? Credential, bool IsPrevious) Find(TenantDirectory directory, string userName, ReadOnlySpan<byte> utf8Password, long wallMs, Action? onHash = null)
+        => Check(directory.FindUser(userName), utf8Password, wallMs, onHash);
+
+    /// <summary>The same for a user that the caller has looked up; null for an unknown one.</summary>
+    internal static (Credential? Credential, bool IsPrevious) Check(
+        Credential? credential, ReadOnlySpan<byte> utf8Password, long wallMs, Action? onHash)
     {
-        var credential = directory.FindUser(userName);
         var isCurrent = Matches(credential?.Secrets.Hash, utf8Password, onHash);
         var isPrevious = Matches(credential?.PreviousAt(wallMs)?.Hash, utf8Password, onHash);
         return isCurrent || isPrevious ? (credential, !isCurrent) : default;

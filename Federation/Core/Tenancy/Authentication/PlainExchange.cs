@@ -1,4 +1,5 @@
 using System.Text;
+using Federation.Core.Tenancy.Accounts;
 
 namespace Federation.Core.Tenancy.Authentication;
 
@@ -32,7 +33,19 @@ public sealed class PlainExchange(SignInContext context) : ISaslExchange
             return SaslStep.Failed("Authentication failed: the client requested an authorization id that is different from the user name");
         }
 
-        var (credential, isPrevious) = PasswordCheck.Find(context.Directory, UserName, password, context.WallMs, context.OnHash);
-        return credential is null ? SaslStep.Failed(SignInContext.WrongCredentials) : context.Admit(credential, isPrevious);
+        var found = SigningUser.Find(context, UserName);
+        if (PasswordCheck.Check(found.Credential, password, context.WallMs, context.OnHash) is ({ } credential, var isPrevious))
+        {
+            return context.Admit(credential, isPrevious);
+        }
+
+        if (found.Imported?.Cluster is not null)
+        {
+            return new() { Unchecked = found };
+        }
+
+        return context.Tenant is not null && ImportedPassword.Matches(found.Imported, password)
+            ? context.Admit(found.Credential!, found.IsPrevious)
+            : SaslStep.Failed(SignInContext.WrongCredentials);
     }
 }

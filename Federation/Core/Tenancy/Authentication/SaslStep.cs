@@ -48,6 +48,9 @@ public readonly record struct SaslStep
     /// <summary>A bearer token that the host has to verify before it answers; else null. See <see cref="Tokens.OAuthBearerExchange.Finish"/>.</summary>
     public string? Bearer { get; private init; }
 
+    /// <summary>A user whose password only a cluster can check; else null. The host continues the exchange with that cluster.</summary>
+    internal SigningUser? Unchecked { get; init; }
+
     public static SaslStep Verify(string bearer) => new() { Bearer = bearer };
 
     public static SaslStep Continue(ReadOnlyMemory<byte> token) => new() { Token = token };

@@ -15,7 +15,8 @@ public sealed class ScramExchange(SignInContext context, HashAlgorithmName hash,
     private ScramClientFirst? _first;
     private string _serverFirst = "";
     private string _nonce = "";
-    private Credential? _credential;
+    private SigningUser? _user;
+    private ScramKeys? _imported;
     private (ScramKeys Current, ScramKeys? Previous) _keys;
 
     /// <inheritdoc />
@@ -31,10 +32,17 @@ public sealed class ScramExchange(SignInContext context, HashAlgorithmName hash,
             return SaslStep.Failed($"Authentication failed: {error}");
         }
 
-        _credential = context.Directory.FindUser(_first.UserName);
-        _keys = context.ScramKeysOf(_credential, _first.UserName, hash);
+        _user = SigningUser.Find(context, _first.UserName);
+        if (_user.Imported?.Cluster is not null)
+        {
+            return new() { Unchecked = _user };
+        }
+
+        _keys = context.ScramKeysOf(_user.Credential, _first.UserName, hash);
+        _imported = hash == HashAlgorithmName.SHA512 ? _user.Imported?.Sha512 : _user.Imported?.Sha256;
+        var offered = _imported ?? _keys.Current;
         _nonce = _first.Nonce + serverNonce;
-        _serverFirst = $"r={_nonce},s={Convert.ToBase64String(_keys.Current.Salt)},i={_keys.Current.Iterations}";
+        _serverFirst = $"r={_nonce},s={Convert.ToBase64String(offered.Salt)},i={offered.Iterations}";
         return SaslStep.Continue(Encoding.UTF8.GetBytes(_serverFirst));
     }
 
@@ -59,16 +67,23 @@ public sealed class ScramExchange(SignInContext context, HashAlgorithmName hash,
         var signed = Encoding.UTF8.GetBytes($"{first.Bare},{_serverFirst},{final.WithoutProof}");
         var isCurrent = IsProof(_keys.Current, signed, final.Proof);
         var isPrevious = IsProof(_keys.Previous ?? _keys.Current, signed, final.Proof) && !isCurrent;
+        var isImported = context.Tenant is not null && IsProof(_imported ?? _keys.Current, signed, final.Proof) && !isCurrent;
 
         // A nonce is valid for one proof. To send another proof, the client has to begin a new exchange.
-        var credential = _credential;
-        _credential = null;
-        if (credential is null || !(isCurrent || isPrevious))
+        var user = _user;
+        _user = null;
+        if (user?.Credential is not { } credential || !(isCurrent || isPrevious || isImported))
         {
             return SaslStep.Failed(SignInContext.WrongCredentials);
         }
 
-        var signature = CryptographicOperations.HmacData(hash, (isCurrent ? _keys.Current : _keys.Previous!).ServerKey, signed);
+        var proven = isCurrent ? _keys.Current : _keys.Previous;
+        if (isImported)
+        {
+            (proven, isPrevious) = (_imported, user.IsPrevious);
+        }
+
+        var signature = CryptographicOperations.HmacData(hash, proven!.ServerKey, signed);
         return context.Admit(credential, isPrevious, Encoding.UTF8.GetBytes($"v={Convert.ToBase64String(signature)}"));
     }
 

@@ -23,6 +23,9 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     /// <summary>Called for each hash that depends on the user or the password, so that a test can count them; null: not counted.</summary>
     internal Action? OnHash { get; init; }
 
+    /// <summary>The tenant that the listener or its host name implies; null: user names begin with their tenant.</summary>
+    internal string? Tenant { get; init; }
+
     /// <summary>The error message for an unknown user and for a wrong password alike.</summary>
     public const string WrongCredentials = "Authentication failed: invalid user name or password";
 
@@ -33,7 +36,7 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     internal (ScramKeys Keys, ScramKeys? Previous) ScramKeysOf(Credential? credential, string userName, HashAlgorithmName hash)
     {
         // Generated for known users too, so that both cases take the same time.
-        var generated = Invent(userName, hash);
+        var generated = Invent(NameForUnknown(userName), hash);
         var keys = Select(credential?.Secrets) ?? generated;
         var previous = Select(credential?.PreviousAt(WallMs));
 
@@ -63,11 +66,29 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
         : Directory.Find(credential.Tenant.Name)?.WhyOutdated(validFromMs) is { } outdated ? SaslStep.Failed($"the certificate is too old: {outdated}")
         : SaslStep.Done(IdentityOf(credential, ClientIdentity.NoPassword, validUntilMs));
 
+    /// <summary>Checks a client of <see cref="Tenant"/> that has a verified certificate, or that does not sign in.</summary>
+    internal SaslStep AdmitPrincipal(string principal, long validUntilMs)
+    {
+        var account = Directory.Find(Tenant!);
+        if (account?.WhyRefused(Region) is { } refusal)
+        {
+            return SaslStep.Failed(refusal);
+        }
+
+        return account?.Credentials.Values.FirstOrDefault(one => one.Principal == principal) is { } credential
+            ? SaslStep.Done(IdentityOf(credential, ClientIdentity.NoPassword, validUntilMs))
+            : SaslStep.Failed($"tenant {Tenant} has no credential for User:{principal}; `fed credential create --principal` adds one");
+    }
+
     /// <summary>Checks whether an operator with a <see cref="RecordPass"/> may connect in this region.</summary>
     public SaslStep AdmitPass(string header) =>
         RecordPass.Read(Secret.Span, header, WallMs) is not { } pass || pass.AccountIn(Directory) is not { } account ? SaslStep.Failed(WrongPass)
         : account.WhyRefused(Region) is { } refusal ? SaslStep.Failed(refusal)
         : SaslStep.Done(new(account.Id, pass.Principal, Credential: null, ClientIdentity.NoPassword, pass.ExpiresMs) { Incarnation = pass.Incarnation });
+
+    /// <summary>A real user has the same salt with and without its tenant's prefix, so an unknown one needs that too.</summary>
+    private string NameForUnknown(string userName) =>
+        Tenant is null || userName.StartsWith($"{Tenant}.", StringComparison.Ordinal) ? userName : QualifiedName.Of(Tenant, userName);
 
     private ClientIdentity IdentityOf(Credential credential, long generation, long expiresAtMs) =>
         new(credential.Tenant, credential.Principal, credential.Name, generation, expiresAtMs) { Incarnation = Directory.Find(credential.Tenant.Name)?.Incarnation ?? 0 };

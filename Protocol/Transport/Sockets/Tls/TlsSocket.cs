@@ -47,6 +47,9 @@ internal sealed class TlsSocket : StreamSocket
     /// <summary>The client's certificate, on the server's side; null before the handshake, or if the client has none.</summary>
     public X509Certificate2? ClientCertificate => IsOpen ? _stream.RemoteCertificate as X509Certificate2 : null;
 
+    /// <summary>The host name that the client has asked for (SNI); empty if it has sent none.</summary>
+    public string ServerName => _stream.TargetHostName;
+
     public override PollSource Polled => _socket.Polled;
 
     public override IPEndPoint? LocalEnd => _socket.LocalEnd;

@@ -42,6 +42,11 @@ public sealed class OAuthBearerExchange(SignInContext context, TokenRules? rules
         }
 
         var accounts = token.Tenants.Distinct().Select(context.Directory.Find).OfType<TenantAccount>().Where(static account => account.State != TenantState.Deleted).ToList();
+        if (context.Tenant is { } implied && accounts.RemoveAll(account => account.Id.Name != implied) > 0 && accounts.Count == 0)
+        {
+            return Refuse("the token does not name the tenant of this address");
+        }
+
         if (accounts.Count == 0)
         {
             return Refuse(token.Tenants is [var only] ? $"there is no tenant {only}" : $"none of the token's {token.Tenants.Count} values for the tenant is the name of a tenant");

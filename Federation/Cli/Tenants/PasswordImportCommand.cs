@@ -1,0 +1,93 @@
+using System.CommandLine;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli.Tenants;
+
+/// <summary>`fed credential import`: lets users keep the passwords of an earlier cluster.</summary>
+internal static class PasswordImportCommand
+{
+    private const int MaxFileChars = 512 * 1024;
+
+    public static Command Build(Option<string> tenant)
+    {
+        var users = new Argument<string[]>("users")
+        {
+            Description = "With --from-cluster: these users (default: all whose passwords were never imported or rotated)",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var file = new Option<string?>("--file") { Description = "A file with a line USER=PASSWORD for each user" };
+        var fromCluster = new Option<bool>("--from-cluster")
+        {
+            Description = "The imported cluster checks the passwords: with PLAIN at their first use, with SCRAM at each sign-in",
+        };
+        const string Description = "Lets users keep their present passwords at the tenant's own listeners. Creates missing credentials";
+        return new Command("import", Description) { users, tenant, file, fromCluster }.Does(async (client, parsed, format, cancel) =>
+        {
+            ImportPasswordsBody body = (parsed.GetValue(file), parsed.GetValue(fromCluster), parsed.GetValue(users) ?? []) switch
+            {
+                ({ Length: > 0 } path, false, []) => new() { Passwords = Parse(Read(path)) },
+                (null, true, var names) => new() { FromCluster = names },
+                _ => throw new CliException("give either --file, or --from-cluster with or without users", ExitCode.Usage),
+            };
+            var (route, json) = ($"{TenantCommands.PathOf(parsed.GetValue(tenant)!)}/passwords", TenantJson.Default);
+            var (changed, code) = await client.PostAsync(route, body, json.ImportPasswordsBody, json.CredentialResourceArray, cancel)
+                .ConfigureAwait(false);
+            var rows = changed.Select(static credential => new[] { credential.Name, StateOf(credential) });
+            Output.Print(changed, json.CredentialResourceArray, format, ["USER", "PASSWORD"], rows, parsed.InvocationConfiguration.Output);
+            if (body.FromCluster is not null)
+            {
+                Output.Say(changed.Length == 0
+                    ? "Nothing was changed: all passwords were imported or rotated before. Name the users that the cluster should check."
+                    : "SCRAM clients cannot sign in while that cluster is down, also after a failover. --file stores their passwords.");
+            }
+
+            return code;
+        });
+    }
+
+    public static string StateOf(CredentialResource credential) =>
+        credential.ImportedPassword == "cluster" ? "checked by the imported cluster" : "stored";
+
+    /// <summary>Throws <see cref="CliException"/>, whose message never has a part of the text.</summary>
+    internal static Dictionary<string, string> Parse(string text)
+    {
+        var passwords = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (index, line) in text.Split(["\r\n", "\n", "\r"], StringSplitOptions.None).Index())
+        {
+            if (line.TrimStart() is "" or ['#', ..])
+            {
+                continue;
+            }
+
+            // Spaces may belong to a password, so "user = password" would be ambiguous.
+            if (line.Split('=', 2) is not [{ Length: > 0 } user, { Length: > 0 } password]
+                || !user.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '@')
+                || password.Any(static c => c is '\0' or '\uFFFD'))
+            {
+                throw new CliException($"line {index + 1} is not USER=PASSWORD in UTF-8, without spaces around USER", ExitCode.Usage);
+            }
+
+            if (!passwords.TryAdd(user, password))
+            {
+                throw new CliException($"line {index + 1} repeats the user of an earlier line", ExitCode.Usage);
+            }
+        }
+
+        return passwords.Count > 0 ? passwords : throw new CliException("the file has no line USER=PASSWORD", ExitCode.Usage);
+    }
+
+    private static string Read(string path)
+    {
+        try
+        {
+            using var reader = new StreamReader(path);
+            var text = new char[MaxFileChars + 1];
+            var length = reader.ReadBlock(text);
+            return length <= MaxFileChars ? new(text, 0, length) : throw new IOException($"it has more than {MaxFileChars} characters");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CliException($"--file {path} cannot be read: {e.Message}", ExitCode.Usage);
+        }
+    }
+}

@@ -15,6 +15,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Service.Http;
+using SchemaRegistry.Service.Importing;
 using SchemaRegistry.Service.Linking;
 using SchemaRegistry.Service.Log;
 using SchemaRegistry.Service.State;
@@ -90,6 +91,9 @@ public sealed record RegistryOptions
     /// </summary>
     public Func<Uri, bool>? MayExportTo { get; init; }
 
+    /// <summary>The registry that a tenant had before its import; null if there is none. From any thread; must not throw.</summary>
+    internal Func<string, OldRegistry?> OldRegistryOf { get; init; } = static _ => null;
+
     public Clock Clock { get; init; } = Clock.System;
 
     public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
@@ -128,6 +132,13 @@ public sealed class RegistryNode : IAsyncDisposable
     /// <summary>A tenant's registry, to be asked without HTTP.</summary>
     public TenantRegistry Registry(string tenant) => _registries.Of(tenant).Registry;
 
+    /// <summary>The followers of the registries that are open.</summary>
+    internal IEnumerable<(string Tenant, OldLogFollower Follower)> OldLogs =>
+        _registries.Opened.Select(static tenant => (tenant.Registry.Tenant, tenant.OldLog));
+
+    /// <summary>Begins to follow a tenant's old registry, unless this node does so already.</summary>
+    internal void FollowOldLog(string tenant) => _registries.Of(tenant).OldLog.Start();
+
     /// <summary>Closes the registry of a tenant that was deleted, and deletes its snapshot. Throws <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</summary>
     public async Task RemoveAsync(string tenant)
     {
@@ -156,10 +167,13 @@ public sealed class RegistryNode : IAsyncDisposable
         var probing = Client(Limits.MaxSchemaExportAnswerBytes);
         probing.Timeout = Timeout.InfiniteTimeSpan;
         var forward = options.ForwardTo is { } other ? new PrimaryForwarder(other, forwarding, isSameLog: false) : null;
-        var registries = new TenantRegistries(tenant => Open(tenant, options, exporting, probing), regions, forward);
+        var registries = new TenantRegistries(tenant => Open(tenant, options, exporting, probing, regions), regions, forward);
         TenantRegistry[]? atStart = null;
         var metrics = new RegistryMetrics();
-        var handler = new RegistryHttp(options.Directory, registries, metrics, options.Loggers.CreateLogger("SchemaRegistry.Http"));
+        var handler = new RegistryHttp(options.Directory, registries, metrics, options.Loggers.CreateLogger("SchemaRegistry.Http"))
+        {
+            OldRegistryOf = options.OldRegistryOf,
+        };
         var isOpen = options.Directory.IsOpen;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(options.Loggers);
@@ -235,7 +249,7 @@ public sealed class RegistryNode : IAsyncDisposable
         return new(handler) { MaxResponseContentBufferSize = maxAnswerBytes };
     }
 
-    private static Tenant Open(string tenant, RegistryOptions options, HttpClient exporting, HttpClient probing)
+    private static Tenant Open(string tenant, RegistryOptions options, HttpClient exporting, HttpClient probing, HttpClient regions)
     {
         WriteHome Home() => options.HomeOf(tenant);
         var registry = new TenantRegistry(tenant, options.OpenLog(tenant), new TenantRegistryOptions
@@ -244,13 +258,15 @@ public sealed class RegistryNode : IAsyncDisposable
             Settings = options.Settings,
             Clock = options.Clock,
             Home = Home,
+            HasOldRegistry = () => options.OldRegistryOf(tenant) is not null,
             WriteTimeout = options.WriteTimeout,
             Logger = options.Loggers.CreateLogger("SchemaRegistry.State"),
             Snapshot = options.DataFolder is { } folder ? SnapshotOf(folder, tenant) : null,
         });
         var mayExportTo = options.MayExportTo ?? (_ => options.Directory.IsOpen);
         var probe = new OwnRegistryProbe(probing, options.ExporterProbeTimeout, options.Clock.Provider);
-        return new Tenant(registry, new ExporterRunner(registry, () => options.OpenLog(tenant), Home, exporting, probe, mayExportTo, options.Clock), Home);
+        var exporters = new ExporterRunner(registry, () => options.OpenLog(tenant), Home, exporting, probe, mayExportTo, options.Clock);
+        return new(registry, exporters, Home) { OldLog = new(registry, () => options.OldRegistryOf(tenant), Home, regions, options.Clock) };
     }
 
     /// <summary>

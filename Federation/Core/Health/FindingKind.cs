@@ -25,6 +25,22 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind OlderRegionProblem = new(
         "older-region-problem", Severity.Warning, "The region runs an older version, which names no remedy: see its log, and the runbooks in the documentation.");
 
+    // The old schema registries of imported tenants.
+    public static readonly FindingKind SchemaIdsCollide = new(
+        "schema-ids-collide",
+        Severity.Critical,
+        "Nothing was overwritten. Keep each consumer at the registry of its producers. When no needed record has the tenant's own "
+        + "schema with such an id, delete that schema permanently, and restart its clients: the old one is then imported.");
+    public static readonly FindingKind SchemaVersionsDiffer = new(
+        "schema-versions-differ",
+        Severity.Warning,
+        "Register the schema in the tenant's registry too, where it keeps its id, or delete it softly in the old one. "
+        + "Then change each subject in only one registry.");
+    public static readonly FindingKind OldRegistryNotFollowed = new(
+        "old-registry-not-followed",
+        Severity.Warning,
+        "Start the imported cluster and the home of the tenant's schemas, and let the federation's user read the topic `_schemas`.");
+
     // The control ledger.
     public static readonly FindingKind ControlUnavailable = new("control-unavailable", Severity.Critical, "Start the control nodes or repair their network.");
     public static readonly FindingKind ControlNodeSilent = new("control-node-silent", Severity.Warning, "Start the control node or repair its network.");

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Federation.Control.Topics;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Standalone.Regions;
@@ -32,6 +33,7 @@ internal sealed class RegistryPart : IRegionPart
     // The same for tenants that were taken out of this region.
     private readonly HashSet<string> _left = [];
     private object? _seen;
+    private object? _seenClusters;
     private RegistryNode? _registry;
     private Task _following = Task.CompletedTask;
 
@@ -63,6 +65,9 @@ internal sealed class RegistryPart : IRegionPart
             throw;
         }
     }
+
+    public IReadOnlyList<Finding> Findings() =>
+        [.. _registry!.OldLogs.SelectMany(static one => OldRegistries.FindingsOf(one.Tenant, one.Follower.Report))];
 
     public async ValueTask DisposeAsync()
     {
@@ -132,8 +137,9 @@ internal sealed class RegistryPart : IRegionPart
     private void OnLedgerChanged()
     {
         // Topics and leases change much more often than tenants.
-        var tenants = _context.Ledger.Image.Tenants;
-        if (!ReferenceEquals(Interlocked.Exchange(ref _seen, tenants), tenants))
+        var image = _context.Ledger.Image;
+        var hasOtherClusters = !ReferenceEquals(Interlocked.Exchange(ref _seenClusters, image.Clusters), image.Clusters);
+        if (!ReferenceEquals(Interlocked.Exchange(ref _seen, image.Tenants), image.Tenants) || hasOtherClusters)
         {
             Wake();
         }
@@ -146,6 +152,11 @@ internal sealed class RegistryPart : IRegionPart
             while (await _changes.Reader.ReadAsync(_stop.Token).ConfigureAwait(false))
             {
                 await RemoveDeletedAsync().ConfigureAwait(false);
+                foreach (var cluster in _context.Ledger.Image.ClustersOf(_context.Region).Where(static one => one.Owner is not null))
+                {
+                    _registry!.FollowOldLog(cluster.Owner!);
+                }
+
                 foreach (var tenant in _context.Federation.Tenants.Names.Where(name => !_present.Contains(name)).ToList())
                 {
                     if (await _logs.EnsureAsync(tenant, isFirstUse: false, _stop.Token).ConfigureAwait(false))
@@ -225,6 +236,7 @@ internal sealed class RegistryPart : IRegionPart
         OpenLog = OpenLog,
         DataFolder = role.DataFolder,
         HomeOf = HomeOf,
+        OldRegistryOf = tenant => OldRegistries.Of(_context, tenant),
         Clock = _context.Clock,
         Loggers = _context.Federation.Loggers,
     };

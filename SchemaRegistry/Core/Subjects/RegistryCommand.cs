@@ -5,6 +5,9 @@ public abstract record RegistryCommand
 {
     /// <summary>The fencing epoch of the last failover of the log's home, which may have lost the last records; 0 if there was none.</summary>
     public long LastFailover { get; init; }
+
+    /// <summary>Whether another registry may assign ids for the tenant's records, also if its log has not been read yet.</summary>
+    internal bool HasOldRegistry { get; init; }
 }
 
 /// <param name="Force">Nothing is compared.</param>

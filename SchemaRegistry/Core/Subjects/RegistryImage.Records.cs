@@ -26,6 +26,8 @@ public sealed partial record RegistryImage
         ExporterRecord gone => this with { Exporters = Exporters.Remove(gone.Name) },
         ExporterProgressRecord { Progress: { } progress } => this with { ExporterProgresses = ExporterProgresses.SetItem(progress.Name, progress) },
         ExporterProgressRecord gone => this with { ExporterProgresses = ExporterProgresses.Remove(gone.Name) },
+        ImportMarkRecord { Value: { } value } mark => this with { ImportMarks = ImportMarks.SetItem(mark.Name, value) },
+        ImportMarkRecord gone => this with { ImportMarks = ImportMarks.Remove(gone.Name) },
         _ => this,
     };
 
@@ -72,6 +74,11 @@ public sealed partial record RegistryImage
             yield return new ModeRecord(name.Length == 0 ? null : name, mode);
         }
 
+        foreach (var (name, value) in ImportMarks)
+        {
+            yield return new ImportMarkRecord(name, value);
+        }
+
         foreach (var (name, exporter) in Exporters)
         {
             yield return new ExporterRecord(name, exporter);
@@ -95,6 +102,7 @@ public sealed partial record RegistryImage
         ContextRecord context => new ContextRecord(context.Context, Context(context.Context).IsDeclared),
         HighestIdRecord highest => new HighestIdRecord(highest.Context, Context(highest.Context).HighestId),
         FailoverRecord failover => new FailoverRecord(failover.Context, Context(failover.Context).LastFailover),
+        ImportMarkRecord mark => new ImportMarkRecord(mark.Name, ImportMarks.TryGetValue(mark.Name, out var value) ? value : null),
         ExporterRecord exporter => new ExporterRecord(exporter.Name, Exporters.GetValueOrDefault(exporter.Name)),
         ExporterProgressRecord progress => new ExporterProgressRecord(progress.Name, ExporterProgresses.GetValueOrDefault(progress.Name)),
 

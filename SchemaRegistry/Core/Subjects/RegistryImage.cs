@@ -41,6 +41,10 @@ public sealed partial record RegistryImage
     public ImmutableSortedDictionary<string, ExporterProgress> ExporterProgresses { get; private init; } =
         ImmutableSortedDictionary.Create<string, ExporterProgress>(StringComparer.Ordinal);
 
+    /// <summary>What <see cref="Importing.OldLogMerge"/> remembers, by name.</summary>
+    internal ImmutableSortedDictionary<string, long> ImportMarks { get; private init; } =
+        ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
+
     public SubjectImage? Subject(SubjectName name) => Subjects.GetValueOrDefault(name.ToString());
 
     public ContextImage Context(string name) => Contexts.GetValueOrDefault(name) ?? ContextImage.Empty(name);

@@ -29,8 +29,8 @@ public sealed class RegistryLedger(Func<SchemaType, ISchemaLanguage> languages, 
         {
             return command switch
             {
-                RegisterSchema register => new Registration(image, Parser, Settings, now, command.LastFailover).Decide(register),
-                TagSchema tag => new Registration(image, Parser, Settings, now, command.LastFailover).Decide(Tagging.AsRegistration(image, tag)),
+                RegisterSchema register => new Registration(image, Parser, Settings, now, command).Decide(register),
+                TagSchema tag => new Registration(image, Parser, Settings, now, command).Decide(Tagging.AsRegistration(image, tag)),
                 DeleteSubject delete => Deletion.Decide(image, delete),
                 DeleteVersion delete => Deletion.Decide(image, delete),
                 Undelete undelete => new Undeletion(image, Parser, Settings).Decide(undelete),
@@ -47,6 +47,7 @@ public sealed class RegistryLedger(Func<SchemaType, ISchemaLanguage> languages, 
                         ? [new ExporterProgressRecord(set.Progress.Name, set.Progress)]
                         : [],
                     new RegistryReply.Done()),
+                Importing.AppendImported append => append.Decide(image),
                 RepairLog => new([], new RegistryReply.Done()),
                 _ => throw new ArgumentException($"{command.GetType().Name} is no command of the registry"),
             };

@@ -29,6 +29,9 @@ internal sealed class Call(HttpContext http, Tenant tenant, ITenantRights rights
     /// <summary>One state for the whole request.</summary>
     public RegistryImage Image { get; } = tenant.Registry.Image;
 
+    /// <summary>The same request for a second attempt. It must have no body.</summary>
+    public Call WithPresentImage() => new(http, tenant, rights, path, values);
+
     /// <summary>The client takes what newer releases answer with.</summary>
     public bool IsFull { get; } = IsTrue(http.Request.Headers[UnknownProperties].ToString());
 

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Service.Api;
+using SchemaRegistry.Service.Importing;
 using SchemaRegistry.Service.Linking;
 using SchemaRegistry.Service.State;
 using SchemaRegistry.Service.Tenants;
@@ -19,6 +20,9 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
 
     /// <summary>The one encoding of requests' bodies that is read, as by Confluent's registry.</summary>
     public const string BodyEncoding = "gzip";
+
+    /// <inheritdoc cref="RegistryOptions.OldRegistryOf"/>
+    public required Func<string, OldRegistry?> OldRegistryOf { get; init; }
 
     /// <summary>Answers with the status 403.</summary>
     public static Task ForbidAsync(HttpResponse response, string why) => WriteAsync(response, Answer.Of(new RegistryError(StatusCodes.Status403Forbidden, why)), MediaTypes.Default);
@@ -67,6 +71,12 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             return Answer.Of(new RegistryError(StatusCodes.Status403Forbidden, "A web page of another origin cannot change schemas"));
         }
 
+        if (path is { Tenant: { } imported, Segments: [OldLogCalls.Path] }
+            && OldRegistryOf(imported)?.Admits(headers.Authorization) == true)
+        {
+            return await OldLogCalls.AnswerAsync(http, registries.Of(imported));
+        }
+
         var tenant = directory.Find(new TenantQuestion(http.Request.Host.Host, path.Tenant, headers.Authorization));
         if (tenant.Status != StatusCodes.Status200OK)
         {
@@ -89,6 +99,12 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
 
         var opened = registries.Of(tenant.Tenant);
         await ReadyAsync(http, opened.Registry, WantedOffset(headers[OffsetHeader]));
+        if (route.IsWrite)
+        {
+            // The old registry may have just got the same schema, or one that this one has to be compatible with.
+            await opened.OldLog.CatchUpAsync(http.RequestAborted);
+        }
+
         var call = new Call(http, opened, tenant.Rights, path, values);
         var subject = route.Subject >= 0 ? call.Subject(route.Subject) : new SubjectName(call.Context, "");
         call.Demand(route.OperationOn(subject), subject);
@@ -120,12 +136,26 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
 
         try
         {
-            return await route.Endpoint(call);
+            return await (route.IsLookupOfRecords ? LookUpAsync(route, call, opened) : route.Endpoint(call));
         }
         catch (RegistryException unknown) when (route.IsLookupOfRecords && unknown.Error.Status == StatusCodes.Status404NotFound && opened.Home is { IsHere: false, Registry: { } source })
         {
             // Topics are mirrored independently, so a record can arrive in this region before its schema. Consumers do not retry after 404.
             return await registries.To(source).FindAsync(call, rawTarget) ?? Answer.Of(unknown.Error);
+        }
+    }
+
+    /// <summary>A record can arrive before its schema was copied from the tenant's old registry.</summary>
+    private static async ValueTask<Answer> LookUpAsync(Route route, Call call, Tenant tenant)
+    {
+        try
+        {
+            return await route.Endpoint(call);
+        }
+        catch (RegistryException unknown) when (unknown.Error.Status == StatusCodes.Status404NotFound && tenant.OldLog.Exists)
+        {
+            await tenant.OldLog.CatchUpAsync(call.Http.RequestAborted);
+            return await route.Endpoint(call.WithPresentImage());
         }
     }
 

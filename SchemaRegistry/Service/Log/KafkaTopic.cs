@@ -45,6 +45,11 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
                 continue;
             }
 
+            if (error == ErrorCode.UnknownTopicOrPartition)
+            {
+                throw new MissingTopicException($"topic {options.Topic}: {error}");
+            }
+
             if (error != ErrorCode.None || topic!.Partitions.Count == 0)
             {
                 throw new IOException($"topic {options.Topic}: {error}");
@@ -108,3 +113,6 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
             : throw new ArgumentException($"'{address}' is not host:port");
     }
 }
+
+/// <summary>The cluster answers, and does not have the topic.</summary>
+internal sealed class MissingTopicException(string message) : IOException(message);

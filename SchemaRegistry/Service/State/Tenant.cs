@@ -1,3 +1,4 @@
+using SchemaRegistry.Service.Importing;
 using SchemaRegistry.Service.Linking;
 
 namespace SchemaRegistry.Service.State;
@@ -9,6 +10,8 @@ internal sealed class Tenant(TenantRegistry registry, ExporterRunner exporters, 
 
     public ExporterRunner Exporters => exporters;
 
+    public required OldLogFollower OldLog { get; init; }
+
     /// <summary>Where the log is written at this moment.</summary>
     public WriteHome Home => home();
 
@@ -16,6 +19,7 @@ internal sealed class Tenant(TenantRegistry registry, ExporterRunner exporters, 
     {
         try
         {
+            await OldLog.DisposeAsync();
             await exporters.DisposeAsync();
         }
         finally

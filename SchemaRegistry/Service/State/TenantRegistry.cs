@@ -4,6 +4,7 @@ using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Core.Subjects;
+using SchemaRegistry.Core.Subjects.Importing;
 using SchemaRegistry.Core.Subjects.Records;
 using SchemaRegistry.Service.Log;
 
@@ -29,6 +30,7 @@ public sealed class TenantRegistry : IAsyncDisposable
     private readonly SnapshotFile? _snapshot;
     private readonly TimeSpan _writeTimeout;
     private readonly Func<WriteHome> _home;
+    private readonly Func<bool> _hasOldRegistry;
     private readonly SemaphoreSlim _writer = new(1, 1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly AppliedLog _state;
@@ -55,6 +57,7 @@ public sealed class TenantRegistry : IAsyncDisposable
         _snapshot = options.Snapshot;
         _writeTimeout = options.WriteTimeout;
         _home = options.Home;
+        _hasOldRegistry = options.HasOldRegistry;
         _following = Task.Run(FollowAsync);
     }
 
@@ -160,8 +163,13 @@ public sealed class TenantRegistry : IAsyncDisposable
             var caughtUp = _caughtUp;
             await caughtUp.Task.WaitAsync(cancel);
             var expected = Applied;
+            if (command is AppendImported planned && planned.Offset != expected)
+            {
+                return new(new RegistryReply.Refused(AppendImported.Outdated), expected - 1);
+            }
+
             var now = _clock.Now;
-            var decision = Ledger.Decide(command with { LastFailover = _home().LastFailover }, now);
+            var decision = Ledger.Decide(command with { LastFailover = _home().LastFailover, HasOldRegistry = _hasOldRegistry() }, now);
             var writes = _state.WithRepairs(decision.Records);
             if (writes.Count == 0)
             {

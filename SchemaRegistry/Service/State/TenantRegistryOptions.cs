@@ -19,6 +19,9 @@ public sealed record TenantRegistryOptions
     /// <summary>Where the log is written now, from any thread. Must not throw.</summary>
     public Func<WriteHome> Home { get; init; } = static () => WriteHome.Here;
 
+    /// <summary>Whether another registry may assign ids for the tenant's records, from any thread. Must not throw.</summary>
+    internal Func<bool> HasOldRegistry { get; init; } = static () => false;
+
     /// <summary>kafkastore.timeout.ms: after it a write is answered with 50002. It may still happen.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(10);
 }

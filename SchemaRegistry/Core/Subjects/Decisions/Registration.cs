@@ -8,7 +8,7 @@ using SchemaRegistry.Core.Subjects.Records;
 namespace SchemaRegistry.Core.Subjects.Decisions;
 
 /// <summary>Registers a schema, in the order of Confluent's steps: each of them can be what a client sees first.</summary>
-internal sealed class Registration(RegistryImage image, SchemaParser parser, RegistrySettings settings, Now now, long lastFailover)
+internal sealed class Registration(RegistryImage image, SchemaParser parser, RegistrySettings settings, Now now, RegistryCommand origin)
 {
     public Decision<RegistryRecord, RegistryReply> Decide(RegisterSchema command)
     {
@@ -93,7 +93,10 @@ internal sealed class Registration(RegistryImage image, SchemaParser parser, Reg
             return Write(name, candidate, id, next);
         }
 
-        id = SchemaIds.Next(context, lastFailover) ?? throw new RegistryException(RegistryError.StoreFailed($"Context {name.Context} has no ids left"));
+        var lastFailover = origin.LastFailover;
+        var highest = Math.Max(context.HighestId, Importing.OldLogMerge.ReservedIds(image, origin.HasOldRegistry));
+        id = SchemaIds.Next(context with { HighestId = highest }, lastFailover)
+            ?? throw new RegistryException(RegistryError.StoreFailed($"Context {name.Context} has no ids left"));
         var decision = Write(name, candidate, id, next);
         return SchemaIds.MayLackIds(context, lastFailover) ? decision with { Records = [.. decision.Records, new FailoverRecord(name.Context, lastFailover)] } : decision;
     }

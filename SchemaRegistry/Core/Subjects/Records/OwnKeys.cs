@@ -15,6 +15,7 @@ internal static class OwnKeys
 
     private const string HighestId = "HIGHEST_ID";
     private const string Failover = "FAILOVER";
+    private const string ImportMark = "IMPORT_MARK";
     private const string Exporter = "EXPORTER";
     private const string Progress = "EXPORTER_STATUS";
 
@@ -25,6 +26,7 @@ internal static class OwnKeys
         {
             HighestIdRecord highest => (HighestId, "context", highest.Context),
             FailoverRecord failover => (Failover, "context", failover.Context),
+            ImportMarkRecord mark => (ImportMark, "name", mark.Name),
             ExporterRecord exporter => (Exporter, "name", exporter.Name),
             ExporterProgressRecord progress => (Progress, "name", progress.Name),
             _ => default,
@@ -60,9 +62,14 @@ internal static class OwnKeys
                 : null;
         }
 
-        if (kind is not (Exporter or Progress) || ContractsJson.Text(key, "name") is not { } name)
+        if (kind is not (Exporter or Progress or ImportMark) || ContractsJson.Text(key, "name") is not { } name)
         {
             return null;
+        }
+
+        if (kind == ImportMark)
+        {
+            return new ImportMarkRecord(name, value is { } mark ? ContractsJson.LongNumber(mark, "value") : null);
         }
 
         return kind == Exporter

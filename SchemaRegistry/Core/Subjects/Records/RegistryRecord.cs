@@ -30,6 +30,9 @@ public sealed record HighestIdRecord(string Context, int Id) : RegistryRecord;
 /// <summary>A context has left out the ids that a failover may have lost; fencing epoch 0 if it never has. Only this registry has this kind.</summary>
 public sealed record FailoverRecord(string Context, long FencingEpoch) : RegistryRecord;
 
+/// <summary>A number that the import of an old registry's log remembers; null deletes it. Only this registry has this kind.</summary>
+internal sealed record ImportMarkRecord(string Name, long? Value) : RegistryRecord;
+
 /// <summary>How far an exporter has come; null when it is gone. Ours.</summary>
 public sealed record ExporterProgressRecord(string Name, ExporterProgress? Progress) : RegistryRecord;
 

@@ -10,7 +10,7 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>A broker of Apache Kafka with SASL, an authorizer, ACLs, quotas and a running group becomes a tenant, and is released again.</summary>
-public sealed class ImportTests : IAsyncDisposable
+public sealed partial class ImportTests : IAsyncDisposable
 {
     private static readonly TopicPartition Orders = new("orders", 0);
     private static readonly string[] Topics = ["orders", "payments", "_schemas", "legacy.notes"];
@@ -21,7 +21,8 @@ public sealed class ImportTests : IAsyncDisposable
     [Fact]
     public async Task Clients_keep_their_rights_and_offsets_and_the_cluster_keeps_everything()
     {
-        await using var federation = TestFederation.OfSingleMachines("eu", "us");
+        await using var federation = new TestFederation(RegionPlan.Of("eu", brokers: 1), RegionPlan.Single("us")) { HasTls = false };
+        await AddListenersAsync(federation);
         await Task.WhenAll(StartKafkaAsync(), federation.StartAsync());
         using var admin = new AdminClientBuilder(Direct("admin")).Build();
         await using var kafka = new ClusterClient(
@@ -98,6 +99,8 @@ public sealed class ImportTests : IAsyncDisposable
             consumer.Close();
         }
 
+        await ChangeOnlyTheAddressAsync(federation);
+        await FollowTheOldRegistryAsync(federation, Through("eu", "admin"));
         before = await WithoutLinkAsync();
         await federation.FedAsync("us", "tenant", "delete", "legacy", "--yes");
         await federation.FedAsync("us", "cluster", "remove", "old");
@@ -115,6 +118,7 @@ public sealed class ImportTests : IAsyncDisposable
             await Run.AsyncOk(_script, ["down", _folder]);
         }
 
+        _company.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
 
@@ -181,7 +185,10 @@ public sealed class ImportTests : IAsyncDisposable
         string[] settings =
         [
             $"listeners=SASL_PLAINTEXT://127.0.0.1:{_port},CONTROLLER://127.0.0.1:{_port + 1}", $"advertised.listeners=SASL_PLAINTEXT://127.0.0.1:{_port}",
-            "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
+            "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "inter.broker.listener.name=SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
+            "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
             "sasl.mechanism.inter.broker.protocol=PLAIN", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS",
             $"listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"admin\" password=\"admin-secret\"{users};",
         ];

@@ -30,7 +30,8 @@ internal static class TenantImportCommand
             Description = "Topics that stay out of the tenant, with * and ?; group:NAME for groups and transactional ids. Repeatable",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show the plan, missing rights, and what cannot be copied" };
-        const string Description = "Makes a whole Kafka cluster one tenant, with its names, offsets, ACLs and quotas. Changes nothing on the cluster. If interrupted, run it again to continue";
+        const string Description = "Makes a whole Kafka cluster one tenant, with its names, offsets, ACLs and quotas. "
+            + "Changes nothing that the cluster has. If interrupted, run it again to continue";
         return new Command("import", Description)
         {
             name, cluster, region, mirrors, superUsers, allowEveryone, exclude, folder, dryRun,
@@ -99,7 +100,7 @@ internal static class TenantImportCommand
     private static string Summary(TenantImportResource import, bool isDryRun) =>
         import.State == "unchanged" ? $"cluster {import.Cluster} was imported as tenant {import.Tenant} before; its ACLs and quotas stay as they are"
         : isDryRun ? "Nothing was changed: this was a dry run."
-        : $"cluster {import.Cluster} of {import.Region} is now tenant {import.Tenant}. Nothing was changed on the cluster. "
+        : $"cluster {import.Cluster} of {import.Region} is now tenant {import.Tenant}. Nothing that it has was changed. "
             + $"`fed topic create \"*\" --tenant {import.Tenant} --adopt --mirror REGION` gives its topics mirrors";
 
     /// <summary>

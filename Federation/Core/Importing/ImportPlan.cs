@@ -65,8 +65,10 @@ public sealed record ImportPlan(
             if (topic.Name == FederatedTopic.SchemaLogName)
             {
                 notes.Add(
-                    subject, "Clients of the gateways do not see the log of the cluster's schema registry. The tenant has a registry of its own, which is empty.",
-                    "Keep that registry connected to the cluster, or copy its schemas with `fed schema export` and `fed schema import`.");
+                    subject,
+                    "The tenant's registry follows this log of the cluster's schema registry, and keeps the ids. "
+                    + $"It creates the topic {tenant}._schemas on the cluster for that.",
+                    "Keep that registry connected to the cluster. Point consumers at the tenant's registry before producers.");
             }
             else if (topic.IsReserved)
             {
@@ -117,8 +119,9 @@ public sealed record ImportPlan(
         }
 
         notes.Add(
-            null, $"Passwords are not imported, because Kafka does not reveal them. Clients sign in at the gateways as {command.Tenant}.CREDENTIAL, with a new password.",
-            "`fed client-config` turns a credential's file into the configuration of a client.");
+            null, "Passwords are not imported, because Kafka does not reveal them. "
+            + $"Clients sign in at the gateways as {command.Tenant}.CREDENTIAL, with a new password.",
+            $"To keep their names and passwords, add a listener with `tenant: {command.Tenant}`, and run `fed credential import`.");
         return planned;
     }
 

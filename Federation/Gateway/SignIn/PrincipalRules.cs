@@ -52,6 +52,7 @@ internal sealed partial class PrincipalRules
 
     private static Func<string, string?> Compile(string pattern, string replacement, string letters)
     {
+        replacement = Escaped().Replace(replacement, static escaped => escaped.Value == @"\$" ? "$$" : escaped.Value[1..]);
         Regex part, whole;
         try
         {
@@ -65,13 +66,15 @@ internal sealed partial class PrincipalRules
             // With this option, \w and \d match only ASCII, as in Java.
             part = new(pattern, RegexOptions.ECMAScript, MatchTimeout);
             whole = new($@"\A(?:{pattern})\z", RegexOptions.ECMAScript, MatchTimeout);
+
+            // Throws if the replacement is invalid.
+            _ = part.Replace("", replacement);
         }
         catch (ArgumentException e)
         {
             throw new FormatException(e.Message, e);
         }
 
-        replacement = Escaped().Replace(replacement, static escaped => escaped.Value == @"\$" ? "$$" : escaped.Value[1..]);
         return subject => !whole.IsMatch(subject) ? null : letters switch
         {
             "L" => part.Replace(subject, replacement).ToLowerInvariant(),

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Federation.Control.Topics;
 using Federation.Core.Health;
 using Federation.Core.Importing;
 using Federation.Standalone.Regions;
@@ -27,7 +28,7 @@ internal static class OldRegistries
 
     public static IEnumerable<Finding> FindingsOf(string tenant, OldLogReport report)
     {
-        var (subject, old) = (FindingSubject.Tenant(tenant), $"the old schema registry of tenant {tenant}");
+        var (subject, old) = (FindingSubject.Topic(SchemaLogs.ClusterTopicOf(tenant)), $"the old schema registry of tenant {tenant}");
         if (report.Problem is { } problem)
         {
             yield return FindingKind.OldRegistryNotFollowed.About(subject, $"new schemas of {old} are not imported: {problem}");

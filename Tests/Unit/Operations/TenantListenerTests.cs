@@ -38,6 +38,25 @@ public sealed class TenantListenerTests : IDisposable
         Assert.Equal(File.ReadAllText(Path.Combine(_folder, "authority.pem")).Trim(), signIn.Ca?.Trim());
     }
 
+    [Theory]
+    [InlineData(", tenant: Legacy", "is not a tenant's name")]
+    [InlineData(", tenant: a, tenant-hosts: {b: [b.example]}", "and no `tenant`")]
+    [InlineData(", tenant-hosts: {a: [b.example], b: [B.example]}", "uses already")]
+    [InlineData(", tenant-hosts: {a: [eu.example]}", "uses already")]
+    [InlineData(", tenant-hosts: {a: [c.example]}", "no certificate")]
+    [InlineData(", tenant-hosts: {a: [127.0.0.1]}", "is not a host name")]
+    [InlineData(", tenant-hosts: {a: []}", "has no host name")]
+    [InlineData(", principal-rules: DEFAULT", "only for listeners with")]
+    public void Mistakes_in_the_tenants_of_a_listener_are_reported(string more, string message)
+    {
+        var (_, mistakes) = Read(Region("eu.example", "eu.example", more) + Tls("eu.example", "b.example"));
+        Assert.Contains(message, $"{Assert.Single(mistakes)}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_listener_of_one_tenant_is_not_offered_to_others() =>
+        Assert.Null(Read(Region("eu.example", "eu.example", ", tenant: a") + Tls("eu.example")).Options!.Regions[0].Addresses.SignIn);
+
     [Fact]
     public void A_listener_has_a_certificate_of_its_own_if_it_names_one()
     {

@@ -68,7 +68,8 @@ internal sealed class OldLogMerge(SchemaParser parser, RegistryImage own, Regist
     /// <summary>The tenant's version with an old schema's subject and id. A subject can have one id in several versions.</summary>
     private StoredSchema? CopyOf(StoredSchema schema) => _own.Schema(schema.Key) is { } same && same.Id == schema.Id
         ? same
-        : VersionsOf(_own, schema.Subject).FirstOrDefault(one => one.Id == schema.Id && old.Schema(one.Key)?.Id != schema.Id);
+        : VersionsOf(_own, schema.Subject)
+            .FirstOrDefault(one => one.Id == schema.Id && one.Version > schema.Version && old.Schema(one.Key)?.Id != schema.Id);
 
     private IEnumerable<RegistryRecord> Reservation()
     {
@@ -77,26 +78,13 @@ internal sealed class OldLogMerge(SchemaParser parser, RegistryImage own, Regist
         return reserved > ReservedIds(_own, hasOldRegistry: false) ? [new ImportMarkRecord(ReservedMark, reserved)] : [];
     }
 
-    /// <summary>Referrers come before their references.</summary>
-    private IEnumerable<RegistryRecord> Removals()
-    {
-        foreach (var gone in SchemasOf(merged).Where(schema => old.Schema(schema.Key)?.Id != schema.Id).Reverse())
-        {
-            // The subject may have the same id in another version, for which the copy stands now.
-            var isStillUsed = VersionsOf(old, gone.Subject).Any(one => one.Id == gone.Id);
-            if (CopyOf(gone) is not { } copy || IsSkipped(gone) || (isStillUsed && copy.Version != gone.Version))
-            {
-                continue;
-            }
-
-            // The tenant has registered or restored the schema after the old registry deleted it softly.
-            var isKept = gone.IsDeleted && !copy.IsDeleted;
-            if (!isKept && !_own.Referrers.ContainsKey(copy.Key))
-            {
-                yield return new SchemaRecord(copy.Subject, copy.Version, null);
-            }
-        }
-    }
+    /// <summary>A permanent deletion is a soft one here: teams tidy up a registry that they have left, but records keep ids.</summary>
+    private IEnumerable<RegistryRecord> Removals() =>
+        from gone in SchemasOf(merged)
+        where !gone.IsDeleted && old.Schema(gone.Key)?.Id != gone.Id && !IsSkipped(gone)
+        let copy = CopyOf(gone)
+        where copy is { IsDeleted: false } && (copy.Version == gone.Version || !HasLive(old, copy)) && IsSame(copy, gone, copy.References)
+        select RecordOf(copy.AsDeleted());
 
     private IEnumerable<RegistryRecord> Changes(StoredSchema schema)
     {
@@ -153,8 +141,9 @@ internal sealed class OldLogMerge(SchemaParser parser, RegistryImage own, Regist
             isDeleted, schema.TimestampMs);
     }
 
-    /// <summary>Whether it is the old registry's latest version, and that registry has compared it with all live ones here.</summary>
-    private bool MayBeLatest(StoredSchema schema) => old.Subjects[schema.Subject].Latest == schema && !HasLive(_own, schema)
+    /// <summary>Whether all live versions here precede it in the old registry too, which has then checked its compatibility.</summary>
+    private bool MayBeLatest(StoredSchema schema) =>
+        !VersionsOf(old, schema.Subject).Any(one => one.Version >= schema.Version && HasLive(_own, one))
         && VersionsOf(_own, schema.Subject).All(one => one.IsDeleted || HasLive(old, one));
 
     /// <summary>A schema's references with the numbers that their versions have here; null if one of them is not imported.</summary>

@@ -35,6 +35,9 @@ public sealed class WriteFence(IFederationView ledger)
         }
     }
 
+    /// <summary>What the same writers have to pass for rpo.max and automatic failover. It is set before they start.</summary>
+    internal WriteGuards.WriteGuard? Guard { get; set; }
+
     /// <summary>Whether any topic is fenced.</summary>
     public bool IsAny => Present is not { Names.IsEmpty: true, Held.IsEmpty: true };
 

@@ -322,7 +322,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
         return answers.Where(static answer => answer.Refusal is not null).ToDictionary(static answer => answer.Region, static answer => answer.Refusal!);
     }
 
-    /// <summary>The command without the mirrors in regions whose cluster cannot have them, such as those with rpo.max on Apache Kafka.</summary>
+    /// <summary>The command without the mirrors in regions whose cluster cannot have them.</summary>
     internal async Task<FederationCommand.CreateTopic> WithPossibleMirrorsAsync(FederationCommand.CreateTopic create, CancellationToken cancel) =>
         Preview(create).Topic is { } wanted && await WithoutMirrorsAsync(wanted, cancel).ConfigureAwait(false) is { Count: > 0 } refusals
             ? create with { Mirrors = [.. wanted.Mirrors.Where(mirror => !refusals.ContainsKey(mirror)).Select(static mirror => mirror.Name)] }

@@ -86,6 +86,7 @@ public sealed class MirrorNode : IAsyncDisposable
     [
         .. _options.IsActive() ? MirrorChecks.Of(RegionStatus(), _options.View.Image) : [], .. _service.Limiter.Findings(),
         .. _options.OffsetProblems.Findings(_options.Clock.Monotonic),
+        .. _service.Copies.Findings(),
     ];
 
     /// <summary>Writes metrics in Prometheus' text format.</summary>
@@ -95,6 +96,7 @@ public sealed class MirrorNode : IAsyncDisposable
         MirrorMetrics.Write(writer, labels, _options.Region, Status(), Mirrored(), _service.PushedBytes(), _service.Lags);
         MirrorMetrics.Write(new(writer, labels), _loops.Figures());
         _service.Limiter.WriteMetrics(new(writer, labels));
+        _service.Copies.WriteMetrics(new(writer, labels));
     }
 
     /// <summary>

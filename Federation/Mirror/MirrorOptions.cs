@@ -78,6 +78,9 @@ public sealed record MirrorOptions
     /// <summary>Changes what the destination stores about a mirror; null leaves it as it is.</summary>
     internal Func<MirrorEffect.OpenCopy, MirrorEffect.OpenCopy>? Adjust { get; init; }
 
+    /// <summary>The leases that gateways fetch from this process; null if it renews none.</summary>
+    internal Clusters.WriteGuards.RenewedLeases? Leases { get; init; }
+
     /// <summary>The name of this process in routes.</summary>
     internal string Process => Node ?? Region.Name;
 

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Broker.Node;
+using Federation.Clusters.WriteGuards;
 using Federation.Control;
 using Federation.Control.Audit;
 using Federation.Control.Ledger;
@@ -11,6 +12,7 @@ using Federation.Control.Usage;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Gateway;
+using Federation.Mirror.WriteGuards;
 using Federation.Standalone.Parts;
 using Federation.Standalone.Regions;
 using Federation.Standalone.Telemetry;
@@ -180,6 +182,7 @@ public sealed class FederationHost : IAsyncDisposable
             MaxRoundTrip = _options.MaxRoundTrip,
             Demo = _options.IsDemo ? new(_regions) : null,
         };
+        GuardWrites(context);
         if (_options.Witness is not null)
         {
             // The leader of the quorum gives the topics of a lost region another home, and this node may be the leader.
@@ -224,6 +227,16 @@ public sealed class FederationHost : IAsyncDisposable
 
         // Update the front ends' view of the registries before this process reports readiness. Otherwise the first requests could be refused.
         await Task.WhenAll(Regions.Select(region => region.ProbeAsync(cancel))).ConfigureAwait(false);
+    }
+
+    private void GuardWrites(FederationContext context)
+    {
+        Uri? LinkOf(RegionId region) => context.Regions().FirstOrDefault(known => known.Region == region)?.Link;
+
+        var links = new HomeLinks(LinkOf, context.SecureConnections, new(context.MaxRoundTrip), context.Clock);
+        Own(links);
+        context.Fence.Guard = new WriteGuard(context.Ledger, links, context.Clock) { IsUpgraded = () => context.Ledger.AllowsLongerLeases };
+        Own(context.Fence.Guard);
     }
 
     /// <summary>

@@ -10,7 +10,7 @@ namespace Tests.World;
 
 /// <summary>
 /// The regions eu and us each have a cluster of Apache Kafka, and ap has Federation's broker. The steps share them, because Kafka takes long to start. STEP_SECONDS limits each
-/// step (default 600). Moves under load, other writers and the failover need ALL_STEPS=1.
+/// step (default 600). Moves under load, other writers and the manual failover need ALL_STEPS=1. STEP=NAME runs only one.
 /// </summary>
 public sealed class KafkaMirrorsTests : IAsyncDisposable
 {
@@ -41,7 +41,8 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
             FailOverAsync,
         ];
         var failures = new List<string>();
-        foreach (var step in TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..3])
+        steps = [.. TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..3], LoseNoAcknowledgedRecordAsync];
+        foreach (var step in steps.Where(static one => one.Method.Name == (Environment.GetEnvironmentVariable("STEP") ?? one.Method.Name)))
         {
             var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
             await Task.WhenAny(running, Task.Delay(StepLimit, TestContext.Current.CancellationToken));
@@ -207,15 +208,6 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         await _regions.FedAsync("ap", "topic", "alter", "ledger", "--partitions", "3");
         using var admin = Admin(_us);
         Assert.Equal(3, admin.GetMetadata("demo.ledger", Wait.Limit).Topics[0].Partitions.Count);
-        var refused = await FedAsync("topic", "create", "bounded", "--home", "ap", "--mirror", "us", "--config", "rpo.max=0");
-        Assert.Equal((2, true), (refused.ExitCode, refused.Errors.Contains("rpo.max needs Federation's own brokers", StringComparison.Ordinal)));
-
-        await _regions.FedAsync("ap", "topic", "create", "bounded", "--home", "ap", "--mirror", "us");
-        using var client = new AdminClientBuilder(CheckedLoad.Client(_regions.Gateway("ap"))).Build();
-        var rpo = new ConfigEntry { Name = "rpo.max", Value = "0", IncrementalOperation = AlterConfigOpType.Set };
-        var failure = await Assert.ThrowsAsync<IncrementalAlterConfigsException>(
-            () => client.IncrementalAlterConfigsAsync(new() { [new() { Type = ResourceType.Topic, Name = "bounded" }] = [rpo] }));
-        Assert.Contains("rpo.max needs Federation's own brokers", failure.Results[0].Error.Reason, StringComparison.Ordinal);
 
         await _regions.FedAsync("ap", "topic", "create", "clicks", "--partitions", $"{Partitions}", "--active-active", "eu,us");
         using var producer = Producer(_regions.Gateway("us"));
@@ -310,6 +302,50 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         // Without records of its own, it follows at once.
         await WriteAsync(producer, "plain", 1, 10, "after");
         await AssertEqualAsync("plain", "us", "eu", "ap");
+    }
+
+    /// <summary>The topic is only on Apache Kafka, with rpo.max=0 and automatic failover. ap is just the third control node.</summary>
+    private async Task LoseNoAcknowledgedRecordAsync()
+    {
+        const string Topic = "payments";
+        await _regions.UntilAllVoteAsync();
+        await _regions.FedAsync(
+            "ap", $"topic create {Topic} --partitions {Partitions} --home eu --mirror us --failover auto --config rpo.max=1h".Split(' '));
+        await _regions.FedAsync("ap", "topic", "alter", Topic, "--config", "rpo.max=0");
+        using var local = Producer(_regions.Gateway("eu"));
+        await WriteAsync(local, Topic, 1, 10, "acknowledged");
+        await using var forwarded = new DotNetWriter("in us", _regions.Gateway("us"), Topic, Partitions, id: 2, isDisturbed: true);
+        await forwarded.ContinuesAsync(100, static () => "at first");
+
+        // An open transaction keeps the later records of its partition from the mirror, so they must not be acknowledged.
+        using var teller = Producer(_regions.Gateway("eu"), "cashier");
+        teller.InitTransactions(Wait.Limit);
+        teller.BeginTransaction();
+        await WriteAsync(teller, Topic, 0, 10, "acknowledged");
+        teller.CommitTransaction(Wait.Limit);
+        teller.BeginTransaction();
+        await WriteAsync(teller, Topic, 1, 1, "open");
+        var behind = WriteAsync(local, Topic, 1, 1, "behind");
+        await Wait.UntilAsync(
+            async () => (await FedAsync("status")).Output.Contains("rpo.max is 0 s", StringComparison.Ordinal), () => _lastCommand);
+        await Task.WhenAll(_regions["eu"].KillAsync(), _eu.KillAsync());
+        Assert.False(behind.IsCompleted);
+
+        // The new home has the setting too, and no mirror. Only a home accepts the change.
+        using var admin = new AdminClientBuilder(CheckedLoad.Client(_regions.Gateway("us"))).SetLogHandler(static (_, _) => { }).Build();
+        var resource = new ConfigResource { Type = ResourceType.Topic, Name = Topic };
+        await Wait.UntilAsync(
+            async () => (await FedAsync("moves")).Output.Contains($"{Topic}\teu\tus\tdone", StringComparison.Ordinal), () => _lastCommand);
+        Assert.Equal("0", (await admin.DescribeConfigsAsync([resource]))[0].Entries["rpo.max"].Value);
+        var delete = new ConfigEntry { Name = "rpo.max", IncrementalOperation = AlterConfigOpType.Delete };
+        await admin.IncrementalAlterConfigsAsync(new() { [resource] = [delete] });
+        await forwarded.ContinuesAsync(100, static () => "after the failover");
+        await forwarded.StopAsync();
+
+        var values = Read(_us.Bootstrap, $"demo.{Topic}").ConvertAll(static record => record.Value);
+        Assert.Empty(forwarded.Written.Select(static record => record.Value).Except(values));
+        Assert.Equal(20, values.Count(static value => value.StartsWith("acknowledged", StringComparison.Ordinal)));
+        Assert.DoesNotContain("open 0", values);
     }
 
     private async Task<Run.Ended> FedAsync(params string[] arguments)

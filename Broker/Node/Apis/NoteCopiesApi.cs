@@ -17,7 +17,7 @@ internal sealed class NoteCopiesApi(PartitionTable partitions, ApiProofs proofs)
         var error = ErrorCode.None;
         foreach (var copy in request.Partitions)
         {
-            if (partitions.Find(copy.TopicId, copy.Index)?.NoteCopy(request.Region, copy.EndOffset) != true)
+            if (partitions.Find(copy.TopicId, copy.Index)?.NoteCopy(request.Region, copy.EndOffset, request.IsCommittedOnly) != true)
             {
                 error = ErrorCode.NotLeaderOrFollower;
             }

@@ -366,7 +366,7 @@ public sealed partial class Partition : IFlushable
 
     internal OtherRegions? OtherRegionsOrNull() => Rpo.OtherRegionsOrNull();
 
-    internal bool NoteCopy(string region, long end) => Rpo.NoteCopy(region, end);
+    internal bool NoteCopy(string region, long end, bool isCommittedOnly = false) => Rpo.NoteCopy(region, end, isCommittedOnly);
 
     internal bool IsExpected(long offset) => Offsets.IsExpected(offset);
 

@@ -64,7 +64,7 @@ internal sealed class PartitionRpo(Partition partition) : PartitionPart(partitio
     }
 
     /// <summary>Another region has every record below an offset. Returns false if this broker does not lead the partition.</summary>
-    public bool NoteCopy(string region, long end)
+    public bool NoteCopy(string region, long end, bool isCommittedOnly = false)
     {
         if (Replication.Role != ReplicaRole.Leader)
         {
@@ -75,7 +75,7 @@ internal sealed class PartitionRpo(Partition partition) : PartitionPart(partitio
         // region, the last produce requests still wait until the new home has their records.
         if (end <= Partition.LogEndOffset)
         {
-            (OtherRegionsOrNull() ?? Volatile.Read(ref _otherRegions))?.Copied(region, end);
+            (OtherRegionsOrNull() ?? Volatile.Read(ref _otherRegions))?.Copied(region, end, isCommittedOnly);
         }
 
         return true;

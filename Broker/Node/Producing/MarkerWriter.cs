@@ -11,6 +11,8 @@ namespace Broker.Node.Producing;
 /// <param name="completeOffsets">Passes a marker for a partition of <c>__consumer_offsets</c> to the group coordinator, which is its only writer.</param>
 internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWrite, Task<ErrorCode>> completeOffsets)
 {
+    private static readonly TimeSpan BehindTransactionTimeout = TimeSpan.FromMilliseconds(200);
+
     /// <summary>
     /// Completes when the marker is committed. After REQUEST_TIMED_OUT, it may still be committed later. A commit marker gets POLICY_VIOLATION if the topic has another
     /// home, which may have aborted the transaction.
@@ -36,7 +38,7 @@ internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWr
     }
 
     /// <summary>With rpo.max, a commit marker waits for other regions as records do: without it, a failover aborts the transaction.</summary>
-    private static async Task<ErrorCode> AppendAsync(Partition partition, MarkerWrite marker)
+    private async Task<ErrorCode> AppendAsync(Partition partition, MarkerWrite marker)
     {
         if (marker.IsCommit && partition.Topic.Image.HasAnotherHome)
         {
@@ -52,7 +54,10 @@ internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWr
         }
 
         var copied = new CommitCompletion();
-        regions.Await(Math.Min(outcome.BaseOffset + 1, partition.LogEndOffset), copied, tag: 0);
-        return await copied.Task.ConfigureAwait(false);
+        var recordsEnd = regions.AwaitCommit(marker.ProducerId, Math.Min(outcome.BaseOffset + 1, partition.LogEndOffset), copied);
+
+        // The mirrors wait for the end of another transaction, whose marker may be in the coordinator's queue behind this request.
+        var timeout = recordsEnd > partition.LastStableOffset ? BehindTransactionTimeout : Timeout.InfiniteTimeSpan;
+        return await copied.Task.WaitAsync(timeout, partitions.Options.Clock.Provider).ConfigureAwait(false);
     }
 }

@@ -348,7 +348,7 @@ internal sealed class ProduceOperation(
     {
         part.Found = partition;
         part.Regions = _request.Acks == AcksNone ? null : partition.OtherRegionsOrNull();
-        if (part.Regions?.WhyRefused() is { } why)
+        if (part.Regions?.WhyRefused(IsTransactional(part.Records.Span)) is { } why)
         {
             part.Error = ErrorCode.NotEnoughReplicas;
             part.ErrorMessage = why;
@@ -377,7 +377,17 @@ internal sealed class ProduceOperation(
             if (part.Regions is { } regions)
             {
                 Hold();
-                regions.Await(part.BaseOffset + new RecordBatchHeader(part.Records.Span).LastOffsetDelta + 1, this, ~tag);
+                var header = new RecordBatchHeader(part.Records.Span);
+                var end = part.BaseOffset + header.LastOffsetDelta + 1;
+                if (header.IsTransactional)
+                {
+                    regions.AwaitInTransaction(header.ProducerId, end, partition.LogEndOffset, this, ~tag);
+                }
+                else
+                {
+                    regions.Await(end, this, ~tag);
+                }
+
                 _awaitsRegions |= Volatile.Read(ref part.IsMissingElsewhere);
             }
 

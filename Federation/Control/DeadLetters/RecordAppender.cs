@@ -45,7 +45,11 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
         CheckTenant(tenant, topic);
         using var pass = Link?.Fence?.Enter(tenant) ?? default;
         CheckNotMoving(tenant, topic);
-        var (error, message, offset) = await SendAsync(calls, partition, [.. records.Select(record => record with { TimestampMs = clock.WallMs })], cancel).ConfigureAwait(false);
+        Task<(ErrorCode Error, string? Message, long Offset)> Send() =>
+            SendAsync(calls, partition, [.. records.Select(record => record with { TimestampMs = clock.WallMs })], cancel);
+
+        var (error, message, offset) = await GuardAsync(
+            partition, Send, sent => sent.Error == ErrorCode.None ? sent.Offset + records.Count : null).ConfigureAwait(false);
         var isTooLarge = error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge;
         if (error == ErrorCode.None)
         {
@@ -87,6 +91,12 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
             {
                 // An append that was sent may succeed after the operator has given up. The next command has to wait for it, and find it.
                 await AppendAsync(calls, store.Partition, missing, appended, CancellationToken.None).ConfigureAwait(false);
+            }
+            else if (present.Count > 0 && !store.OnlyFinds)
+            {
+                // The earlier command may have failed because no mirror had them.
+                await GuardAsync(store.Partition, () => Task.FromResult(present.Values.Max()), static last => last + 1)
+                    .ConfigureAwait(false);
             }
 
             var fresh = new Queue<StoredRecord>(appended);
@@ -132,6 +142,9 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
 
         return found;
     }
+
+    private Task<T> GuardAsync<T>(TopicPartition partition, Func<Task<T>> write, Func<T, long?> endOf) =>
+        Link?.Fence?.Guard?.WriteAsync(partition.Topic, partition.Partition, write, endOf) ?? write();
 
     /// <summary>Tries again only while the partition has no leader. After other errors, the records may be stored.</summary>
     private async Task<(ErrorCode Error, string? Message, long Offset)> SendAsync(ClusterClient calls, TopicPartition partition, List<LogRecord> records, CancellationToken cancel)

@@ -67,7 +67,7 @@ public sealed class LeasedBrokers(ClusterAddress cluster, Clock clock, ReadOnlyM
     }
 
     /// <summary>The cluster's brokers. If this fails, the next attempt asks another one.</summary>
-    private async Task<IReadOnlyList<DnsEndPoint>> FindAsync(CancellationToken cancel) =>
+    internal async Task<IReadOnlyList<DnsEndPoint>> FindAsync(CancellationToken cancel) =>
         (await _connector.UseAsync(calls => calls.LayoutAsync([], cancel)).ConfigureAwait(false)).Brokers;
 
     /// <summary>Null if the broker does not answer.</summary>

@@ -42,6 +42,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
 
     public int LevelOf(FederationRecord record) => record switch
     {
+        { NeedsGuards: true } => Guarantees,
         FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
         FederationRecord.ClusterLostData or FederationRecord.ForkMissing => Repairs,
         FederationRecord.OfRemoval or FederationRecord.TenantCreated { CreatedMs: > 0 } => Removals,

@@ -15,6 +15,7 @@ using Federation.Core.Mirroring;
 using Federation.Core.Regions;
 using Federation.Core.Routing;
 using Federation.Core.Verification;
+using Federation.Core.WriteGuards;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -77,6 +78,9 @@ public interface IRegionLink
 /// <summary>A region as its control node in this process knows it: from its clusters, its link and its reconcilers. Owns the clusters' admin clients.</summary>
 public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 {
+    private static readonly TimeSpan LinksTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly TopicsById _byId = new();
     private readonly IControlLedger _ledger;
     private readonly ReportedVersions _versions;
     private readonly IRegionLink _link;
@@ -130,6 +134,8 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     internal IRegionLink Link => _link;
 
+    private LocalSettings Settings => new(Region, _ledger, Clusters);
+
     public RegionReport Latest => Report();
 
     /// <summary>This process has begun to apply the ledger to the clusters. The region's other processes have reported to another one until now, so they are not silent yet.</summary>
@@ -176,14 +182,20 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private async Task<TopicVerdict> TryOnClusterAsync(FederatedTopic topic, CancellationToken cancel)
     {
         var cluster = Clusters.Of(topic.Tenant).Admin;
+        var isGuarded = topic.NeedsGuard() && !await cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
+        if (isGuarded && !_ledger.AllowsLongerLeases)
+        {
+            return new(ErrorCode.UnsupportedVersion, GuardRules.NotUpgraded, 0);
+        }
+
         if (await Clusters.Of(topic.Tenant).Replicas.TryAsync(topic, cancel).ConfigureAwait(false) is { } verdict)
         {
             return verdict;
         }
 
-        if (topic.Failover == FailoverMode.Auto && !await cluster.HasLeasesAsync(cancel).ConfigureAwait(false))
+        if (topic.Failover == FailoverMode.Auto && !isGuarded && !await cluster.HasLeasesAsync(cancel).ConfigureAwait(false))
         {
-            return new(ErrorCode.UnsupportedVersion, "automatic failover needs Federation's own brokers, of this version or a newer one", 0);
+            return new(ErrorCode.UnsupportedVersion, "automatic failover needs brokers of this version or a newer one", 0);
         }
 
         var (error, message, _) = await cluster.CreateAsync(topic, validateOnly: true, cancel).ConfigureAwait(false);
@@ -198,11 +210,11 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
         validateOnly || _ledger.Image.Topics.GetValueOrDefault(clusterName)?.Home == Region
-            ? Clusters.OfName(clusterName).AskAsync(end => Clusters.OfName(clusterName).Admin.AlterSettingsAsync(clusterName, changes, validateOnly, end), cancel)
+            ? Clusters.OfName(clusterName).AskAsync(end => Settings.AlterAsync(clusterName, new(changes), validateOnly, end), cancel)
             : Task.FromException<SettingsAnswer>(new IOException("it is not the topic's home at the moment"));
 
     public Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel) =>
-        Clusters.ReadSettingsAsync(clusterNames, cancel);
+        Settings.ReadAsync(clusterNames, cancel);
 
     public Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) => Clusters.ListTopicsAsync(cancel);
 
@@ -233,7 +245,18 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         return await Clusters.OfName(fork).Admin.Homes.ReadAsync(fork, partition, offset, maxBytes, cancel).ConfigureAwait(false);
     }
 
-    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Clusters.ReadReplicasAsync(topics, cancel);
+    public async Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel)
+    {
+        // A new home gathers records. Apache Kafka does not fence the region's links, which could confirm later ones to the old home.
+        if (topics is [var id] && _byId.Find(_ledger.Image, id) is { IsStartUnknown: true } topic && topic.IsOnKafka(Region)
+            && RpoRules.Applies(topic.Configs))
+        {
+            using var late = new CancellationTokenSource(LinksTimeout, Clock.System.Provider);
+            await ((Task)AwaitWritersAsync(_ledger.Image.Version, late.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return await Clusters.ReadReplicasAsync(topics, cancel).ConfigureAwait(false);
+    }
 
     public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) => Clusters.ReadGroupsAsync(tenant, name, cancel);
 

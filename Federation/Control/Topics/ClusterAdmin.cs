@@ -4,6 +4,7 @@ using Federation.Control.Clusters;
 using Federation.Control.Regions;
 using Federation.Control.Verification;
 using Federation.Core.Homes;
+using Federation.Core.WriteGuards;
 using Hosting;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -73,6 +74,16 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
     /// <returns>None and the new topic's id, or the error and the cluster's message, in which names have the tenant's prefix.</returns>
     public async Task<(ErrorCode Error, string? Message, Guid Id)> CreateAsync(FederatedTopic topic, bool validateOnly, CancellationToken cancel)
     {
+        if (topic.Configs.Keys.Any(RpoRules.IsSetting) && !await CanHaveMirrorsAsync(cancel).ConfigureAwait(false))
+        {
+            if (KafkaRpo.WhyInvalid(topic.Configs) is { } why)
+            {
+                return (ErrorCode.InvalidConfig, why, Guid.Empty);
+            }
+
+            topic = topic with { Configs = topic.Configs.RemoveRange(KafkaRpo.Names) };
+        }
+
         var request = new CreateTopicsRequest
         {
             TimeoutMs = TimeoutMs,

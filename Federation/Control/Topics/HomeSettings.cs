@@ -4,6 +4,7 @@ using Federation.Control.Ledger;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.WriteGuards;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport.Clusters;
@@ -81,7 +82,7 @@ public sealed partial class HomeSettings : IAsyncDisposable
                     continue;
                 }
 
-                var present = HomeDefaults.Without(all);
+                var present = KafkaRpo.Complete(HomeDefaults.Without(all), topic, _region);
                 if (topic.Move is null && KafkaSettings.AreOfForgottenMirror(topic, present))
                 {
                     await PromoteAsync(topic, cancel).ConfigureAwait(false);

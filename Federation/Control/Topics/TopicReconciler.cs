@@ -125,7 +125,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
             var (error, message, id) = await _cluster.CreateAsync(topic, validateOnly: false, cancel).ConfigureAwait(false);
             if (error == ErrorCode.None && id != Guid.Empty)
             {
-                return await TryWriteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id), cancel).ConfigureAwait(false);
+                return await NoteAsync(topic, id, cancel).ConfigureAwait(false);
             }
 
             if (error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
@@ -160,9 +160,18 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     }
 
     /// <summary>Writes the topic's id to the ledger, unless it has the id already: then the ledger need not be writable.</summary>
-    private Task<string?> NoteAsync(FederatedTopic topic, Guid id, CancellationToken cancel) => topic.IdIn(_region) == id
-        ? Task.FromResult<string?>(null)
-        : TryWriteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id), cancel);
+    private async Task<string?> NoteAsync(FederatedTopic topic, Guid id, CancellationToken cancel)
+    {
+        if (topic.IdIn(_region) == id)
+        {
+            return null;
+        }
+
+        var needsKind = topic.Failover == FailoverMode.Auto || topic.Configs.Keys.Any(RpoRules.IsSetting);
+        var isOnKafka = needsKind && !await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
+        var note = new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id) { IsOnKafka = isOnKafka };
+        return await TryWriteAsync(note, cancel).ConfigureAwait(false);
+    }
 
     // More partitions are fine: operators may add them on the cluster, and the links copy them.
     private static string? WhyNotHome(FederatedTopic topic, ClusterTopic present) => MissingTopicChecks.WhyNotInHome(topic, present.Id)

@@ -124,7 +124,9 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
 
         await NoteAsync(topic, answer.Configs, cancel).ConfigureAwait(false);
         var reasons = await Task.WhenAll(topic.Mirrors.Select(region => AwaitMirrorAsync(topic, region, changes, answer.Configs, cancel))).ConfigureAwait(false);
-        var missing = string.Join("; ", reasons.OfType<string>());
+        var guarding = topic.Mirrors.Add(topic.Home).Where(_ => topic.IsOnKafka(topic.Home) && changes.Values.Keys.Any(RpoRules.IsSetting));
+        var gateways = await Task.WhenAll(guarding.Select(region => AwaitGatewaysAsync(region, cancel))).ConfigureAwait(false);
+        var missing = string.Join("; ", reasons.Concat(gateways).Distinct().OfType<string>());
         return await control.TopicAsync(topic.Tenant.Name, topic.Name, cancel).ConfigureAwait(false) is { } described
             ? new(FederationError.None, null, described with { Configs = answer.Configs.ToDictionary(), Reason = missing.Length > 0 ? missing : described.Reason }, missing.Length == 0)
             : new(FederationError.NotFound, $"topic {topic.Name} was deleted in the meantime", null, true);
@@ -139,6 +141,20 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
         catch (IOException)
         {
             // Settings do not need the ledger: the links read them periodically, and HomeSettings updates the ledger when it is writable again.
+        }
+    }
+
+    /// <summary>For Apache Kafka, gateways apply rpo.max. Returns null when those of a region know it, or the reason if not.</summary>
+    private async Task<string?> AwaitGatewaysAsync(RegionId region, CancellationToken cancel)
+    {
+        try
+        {
+            var lagging = await PeerOf(region).AwaitLedgerAsync(ledger.Image.Version, cancel).ConfigureAwait(false);
+            return lagging.Count == 0 ? null : $"the gateways of {string.Join(", ", lagging)} do not have the new settings yet";
+        }
+        catch (IOException e)
+        {
+            return $"{region} has not confirmed the settings: {e.Message}";
         }
     }
 

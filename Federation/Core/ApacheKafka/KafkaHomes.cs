@@ -78,10 +78,9 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
             yield break;
         }
 
-        if (topic.FencingEpoch != task.FencingEpoch || task.NeedsLease || (task.DeletesMirror && topic.IsIn(region)))
+        if (topic.FencingEpoch != task.FencingEpoch || (task.DeletesMirror && topic.IsIn(region)))
         {
-            var why = task.NeedsLease ? ClusterAbilities.Of(ClusterKind.ApacheKafka).WhyNot(Guarantee.AutomaticFailover) : "the topic has changed";
-            Result = new AlterAnswer(ErrorCode.FencedLeaderEpoch, why, [], []);
+            Result = new AlterAnswer(ErrorCode.FencedLeaderEpoch, "the topic has changed", [], []);
             yield break;
         }
 
@@ -91,6 +90,13 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         {
             yield return All.One(kafka.Id == topic.IdIn(region) ? kafka.Delete() : []);
             yield break;
+        }
+
+        if (task.NeedsLease && topic.Move is { IsCancelled: true, Cause: LeaseRules.ModeChanged })
+        {
+            // Control relies on the lease from now on, and a gateway that does not know the mode would not check it.
+            yield return All.One(topic.IsOnKafka(region) ? [] : KafkaReplicas.Note(topic, region, kafka.Id, isFilling: false));
+            yield return All.One(ConfirmGateways(topic, topic.Mirrors.Add(region), needsAll: true));
         }
 
         long[] ends = [];
@@ -137,16 +143,21 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         }
 
         var isPlanned = topic.Home == region && topic.IsHandingOver;
-        var waits = (isPlanned ? topic.Mirrors.Add(region) : [region]).Where(_ => topic.KafkaBug != KafkaBug.GatewaysNotAwaited)
+        yield return All.One(ConfirmGateways(topic, isPlanned ? topic.Mirrors.Add(region) : [region], needsAll: isPlanned));
+        yield return All.One(KafkaTransactions.End(machine, kafka.Brokers, name => name == topic.ClusterName, mayAbort: !isPlanned));
+    }
+
+    /// <summary>Waits until the gateways of some regions have the present ledger.</summary>
+    private IEnumerable<RegionCall> ConfirmGateways(FederatedTopic topic, IEnumerable<RegionId> regions, bool needsAll)
+    {
+        var waits = regions.Where(_ => topic.KafkaBug != KafkaBug.GatewaysNotAwaited)
             .Select(other => new AwaitGateways(other, machine.Image.Version) { Limit = GatewayLimit, MayFail = true }).ToList();
         yield return All.Calls(waits);
-        if (isPlanned && waits.Find(static wait => wait is not { Failure: null, Result: [] }) is { } silent)
+        if (needsAll && waits.Find(static wait => wait is not { Failure: null, Result: [] }) is { } silent)
         {
             yield return new Fail($"only gateways can stop writes to Apache Kafka, and not all in {silent.Region} have confirmed that. "
                 + "Start the processes that `fed status` names, or remove them with `fed region forget`");
         }
-
-        yield return All.One(KafkaTransactions.End(machine, kafka.Brokers, name => name == topic.ClusterName, mayAbort: !isPlanned));
     }
 
     private IEnumerable<RegionCall> Open(FederatedTopic topic, int partitions)
@@ -162,7 +173,10 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         yield return All.One(kafka.Grow(partitions));
     }
 
-    /// <summary>The other replica has open and aborted transactions too. So the copy ends before the first transaction, as if the replicas differed there.</summary>
+    /// <summary>
+    /// Unless the caller has left out open and aborted transactions, the copy ends before the first transaction, as if the replicas
+    /// differed there.
+    /// </summary>
     private IEnumerable<RegionCall> Append(AppendRecords append)
     {
         var (topic, kafka) = (find(append.Topic.HomeId!.Value), new KafkaTopic(append.Topic.ClusterName));
@@ -173,7 +187,8 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         }
 
         var batches = RebuiltBatches.Split([append.Records]);
-        var plain = batches.TakeWhile(static batch => new RecordBatchHeader(batch.Span) is { IsTransactional: false } or { IsControl: true }).ToList();
+        var plain = batches.TakeWhile(batch =>
+            append.IsCommitted || new RecordBatchHeader(batch.Span) is { IsTransactional: false } or { IsControl: true }).ToList();
         var log = new KafkaLog(machine, kafka, append.Partition) { Bug = topic!.KafkaBug };
         var isCompacted = topic.IsCompacted();
         yield return All.One(KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: false));

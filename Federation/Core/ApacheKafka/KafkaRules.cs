@@ -56,7 +56,7 @@ public static class KafkaRules
         null => null,
         { IsFilling: true } => $"{to} is still creating its mirror of topic {topic.Name}",
 
-        // After the loss of the home, a topic without rpo.max is better than none.
+        // After the loss of the home, a bundle without its guarantees is better than none.
         _ => isFailover && topic.Failover == FailoverMode.Manual ? null : WhyRefused(topic, image.BundleOf(topic) is not null),
     };
 

@@ -118,6 +118,7 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     /// <summary>Changes what differs, and waits until the partitions' leaders apply it. Fails if the timestamp type is refused.</summary>
     public IEnumerable<RegionCall> Apply()
     {
+        wanted = wanted.RemoveRange(WriteGuards.KafkaRpo.Names);
         var describe = Describe(null);
         yield return describe;
         var present = SettingsIn(describe).Where(static setting => MirroredConfigs.IsMirrored(setting.Name)).ToList();

@@ -29,8 +29,6 @@ public sealed class ClusterAbilities
         [Guarantee.Forks] = "Apache Kafka cannot truncate a log, so a region with records that the home lacks follows again only after `fed moves discard`",
         [Guarantee.ConsistentCut] = "with Apache Kafka, a bundle's failover is not atomic: the new home may have parts of its last "
             + "transactions, and its groups may repeat or skip their input. Planned moves are exact",
-        [Guarantee.BoundedLoss] = "rpo.max needs Federation's own brokers, because Apache Kafka cannot let producers wait for other regions",
-        [Guarantee.AutomaticFailover] = "automatic failover needs Federation's own brokers, because Apache Kafka accepts writes without a lease",
         [Guarantee.ProducerSequences] = "Apache Kafka does not get producers' sequences, so a batch whose acknowledgement was lost during a move may be stored twice",
         [Guarantee.ShareGroupOffsets] = "Apache Kafka does not get the start offsets of share groups, so reset them before they read there",
     });
@@ -47,7 +45,5 @@ public sealed class ClusterAbilities
     /// <summary>Why the cluster can be neither the home nor a mirror of a topic; null if it can.</summary>
     /// <param name="isInBundle">Whether the topic belongs to a bundle.</param>
     public string? WhyNoReplica(FederatedTopic topic, bool isInBundle) =>
-        (this == OfKafka && (isInBundle || topic.IsCommitLog) && Bundles.CutRules.ReliesOnCut(topic) ? Bundles.CutRules.NeedsCut : null)
-        ?? (topic.Failover == FailoverMode.Auto ? WhyNot(Guarantee.AutomaticFailover) : null)
-        ?? (RpoRules.Applies(topic.Configs) ? WhyNot(Guarantee.BoundedLoss) : null);
+        this == OfKafka && (isInBundle || topic.IsCommitLog) && Bundles.CutRules.ReliesOnCut(topic) ? Bundles.CutRules.NeedsCut : null;
 }

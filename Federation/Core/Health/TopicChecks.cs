@@ -90,7 +90,7 @@ public static class TopicChecks
             : bundle is not null ? $"If the application of bundle {bundle.Name} has computed these records from other topics of the bundle, it computes them again: "
                 + $"delete the fork with `fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. Only if they are its input: {HowToRestore(topic, fork)}"
                 + (fork.IsBeyondCut ? " The fork's transactions may be incomplete, so they are not appended: read them in the fork." : "")
-            : HowToRestore(topic, fork))
+            : HowToRestore(topic, fork) + (WriteGuards.GuardRules.WhyNotAppended(topic) is { } why ? $" But {why}." : ""))
         with { Partitions = fork.Waiting().Count };
 
     private static Finding NotFollowing(FederatedTopic topic, TopicFork fork) => FindingKind.MirrorDiverged.About(

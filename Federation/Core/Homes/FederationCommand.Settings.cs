@@ -9,4 +9,8 @@ public abstract partial record FederationCommand
         /// <summary>See <see cref="FederatedTopic.Defaults"/>; null if they were not read.</summary>
         public IReadOnlyDictionary<string, string>? Defaults { get; init; }
     }
+
+    /// <summary>Changes rpo.max and rpo.regions of a topic whose home is on Apache Kafka, which cannot store them.</summary>
+    public sealed record SetRpo(string Tenant, string Name, IReadOnlyDictionary<string, string> Values, IReadOnlyList<string> Deleted)
+        : FederationCommand;
 }

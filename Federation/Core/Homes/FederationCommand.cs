@@ -41,7 +41,11 @@ public abstract partial record FederationCommand
     public sealed record DeleteTopic(string Tenant, string Name) : FederationCommand;
 
     /// <summary>The topic stands in its home, under this id of the home's cluster.</summary>
-    public sealed record NoteHome(string Tenant, string Name, Guid TopicId) : FederationCommand;
+    public sealed record NoteHome(string Tenant, string Name, Guid TopicId) : FederationCommand
+    {
+        /// <summary>Also records that the home is on Apache Kafka, so that gateways guard its writes from the same moment on.</summary>
+        public bool IsOnKafka { get; init; }
+    }
 
     /// <summary>The topic is gone from all clusters; its name is free.</summary>
     public sealed record ForgetTopic(string Tenant, string Name) : FederationCommand;

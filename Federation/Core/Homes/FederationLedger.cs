@@ -53,6 +53,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         command = command is FederationCommand.FailOverTopic failover ? MoveRules.WithoutOldEvidence(Image, failover) : command;
         var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
+        decision = WriteGuards.GuardRules.Mark(Image, command, decision);
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
@@ -116,6 +117,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.CompleteOnboarding complete => Onboarding.OnboardingRules.Decide(Image, complete),
         FederationCommand.OfEvents events => Events.EventRules.Decide(Image, events, now),
         FederationCommand.NoteSettings note => SettingsRules.Decide(Image, note),
+        FederationCommand.SetRpo set => WriteGuards.KafkaRpo.Decide(Image, set),
         FederationCommand.SetQuotas set => Quotas.QuotaRules.Decide(Image, set),
         FederationCommand.OfCluster cluster => ClusterRules.Decide(Image, cluster),
         FederationCommand.RenewLease renew => LeaseRules.Decide(Image, renew),
@@ -274,6 +276,14 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         if (!Image.Topics.TryGetValue(QualifiedName.Of(home.Tenant, home.Name), out var topic))
         {
             return Refuse(FederationError.NotFound, $"tenant {home.Tenant} has no federated topic {home.Name}");
+        }
+
+        if (topic.HomeId is null && home.IsOnKafka)
+        {
+            var noted = new FederationRecord.KafkaReplicaNoted(home.Tenant, home.Name, topic.Home.Name, home.TopicId, IsFilling: false);
+            var made = ApacheKafka.KafkaRules.Apply(topic with { HomeId = home.TopicId }, noted);
+            return new(
+                [new FederationRecord.HomeMade(home.Tenant, home.Name, home.TopicId), noted], new(FederationError.None, Topic: made));
         }
 
         return topic.HomeId is null

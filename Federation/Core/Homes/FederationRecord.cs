@@ -10,6 +10,9 @@ public abstract partial record FederationRecord
     /// <summary>The command that this record completes; null if the command has no id or more records follow. Older versions do not have this.</summary>
     public CompletedCommand? Completes { get; init; }
 
+    /// <summary>See <see cref="WriteGuards.GuardRules.Mark"/>. It only decides the feature level, and is not stored.</summary>
+    internal bool NeedsGuards { get; init; }
+
     /// <summary>A region has its slot: the high bits of its producer ids.</summary>
     public sealed record RegionJoined(string Region, int Slot) : FederationRecord;
 

@@ -118,6 +118,8 @@ public static class ForkRules
             (ForkState.Kept, false) when fork.Waiting().Count == 0 =>
                 Refuse(FederationError.Conflict, $"{fork.Region} has lost the records of {fork.Topic}; `fed status` says what to do"),
 
+            (ForkState.Kept, false) when WriteGuards.GuardRules.WhyNotAppended(topic) is { } why => Refuse(FederationError.Conflict, why),
+
             // A registry ignores a record that is not at the offset for which it was written.
             (ForkState.Kept, false) when topic.IsSchemaLog => Refuse(FederationError.Invalid, $"the registries would ignore appended schemas. {HowToRestoreSchemas(topic, fork)}"),
             (ForkState.Kept, false) when topic.IsCompacted() =>

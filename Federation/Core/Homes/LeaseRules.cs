@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Kernel.Machines;
 using static Federation.Core.Homes.MoveRules;
 
@@ -7,6 +8,7 @@ namespace Federation.Core.Homes;
 internal static class LeaseRules
 {
     public const string NoMirror = "automatic failover needs a mirror in another region";
+    public const string ModeChanged = "its failover mode was changed";
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.RenewLease renew) =>
         !image.Regions.ContainsKey(renew.Region) ? Refuse(FederationError.Invalid, image.UnknownRegion(renew.Region))
@@ -31,7 +33,8 @@ internal static class LeaseRules
             return Refuse(FederationError.Invalid, NoMirror);
         }
 
-        if (set.Mode == FailoverMode.Auto && ApacheKafka.KafkaRules.WhyRefused(topic with { Failover = set.Mode }) is { } onKafka)
+        if (set.Mode == FailoverMode.Auto
+            && ApacheKafka.KafkaRules.WhyRefused(topic with { Failover = set.Mode }, image.BundleOf(topic) is not null) is { } onKafka)
         {
             return Refuse(FederationError.Invalid, onKafka);
         }
@@ -52,7 +55,7 @@ internal static class LeaseRules
     {
         Failover = set.Mode,
         FencingEpoch = topic.NextFencingEpoch,
-        Move = new(topic.Home, topic.Home, MovePhase.Promoting, set.StartedMs) { Cause = "its failover mode was changed" },
+        Move = new(topic.Home, topic.Home, MovePhase.Promoting, set.StartedMs) { Cause = ModeChanged },
     };
 
     public static FederationImage Apply(FederationImage image, FederationRecord.LeaseRenewed renewed) =>

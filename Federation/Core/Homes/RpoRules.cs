@@ -11,11 +11,26 @@ internal static class RpoRules
     public const string MaxConfig = "rpo.max";
     public const string RegionsConfig = "rpo.regions";
 
+    private const int MaxDigits = 9;
+
     /// <summary>Whether a setting is one of these rules' own.</summary>
     public static bool IsSetting(string name) => name is MaxConfig or RegionsConfig;
 
     /// <summary>Whether the home's brokers need to know how far other regions are.</summary>
     public static bool Applies(IReadOnlyDictionary<string, string> configs) => configs.ContainsKey(MaxConfig);
+
+    /// <summary>Reads rpo.max as Federation's brokers do; null if it is absent or invalid.</summary>
+    public static TimeSpan? MaxOf(IReadOnlyDictionary<string, string> configs)
+    {
+        var (digits, unitMs) = configs.GetValueOrDefault(MaxConfig, "") switch
+        {
+            [.. var number, 'm', 's'] => (number, 1),
+            [.. var number, 's'] => (number, 1000),
+            var number => (number, 0),
+        };
+        var isNumber = long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && digits.Length <= MaxDigits;
+        return isNumber && (unitMs > 0 || count == 0) ? TimeSpan.FromMilliseconds(count * unitMs) : null;
+    }
 
     /// <summary>How many other regions must have a record; 0 without rpo.max.</summary>
     public static int RegionsOf(IReadOnlyDictionary<string, string> configs) => !Applies(configs) ? 0

@@ -44,6 +44,5 @@ public sealed record SettingChanges(IReadOnlyDictionary<string, string?> Values)
         topic.IsSchemaLog ? $"{topic.Name} is the log of the schema registry: with other settings, schemas could expire"
         : Values.Any(static change => change.Value is not null && RpoRules.IsSetting(change.Key))
             ? RpoRules.WhyIllegal(ApplyTo(topic.Configs), topic.Mirrors.Length) ?? WhyTooFewMirrors(topic)
-                ?? ApacheKafka.KafkaRules.WhyRefused(topic with { Configs = ApplyTo(topic.Configs) })
         : null;
 }

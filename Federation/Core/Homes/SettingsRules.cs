@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.WriteGuards;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -16,6 +17,7 @@ internal static class SettingsRules
             return new([], FederationReply.Refused(FederationError.NotFound, $"tenant {note.Tenant} has no federated topic {note.Name}"));
         }
 
+        note = note with { Configs = KafkaRpo.Complete(Sorted(note.Configs), topic, topic.Home) };
         var changed = new FederationRecord.SettingsChanged(note.Tenant, note.Name, Sorted(note.Configs)) { Defaults = note.Defaults };
 
         // A new home on Apache Kafka still has the settings of a mirror, and gets its own from the ledger.
@@ -35,7 +37,7 @@ internal static class SettingsRules
 
     /// <summary>Whether the ledger lacks something that the command reports.</summary>
     public static bool IsNews(FederatedTopic topic, FederationCommand.NoteSettings note) =>
-        !Sorted(note.Configs).SequenceEqual(topic.Configs)
+        !KafkaRpo.Complete(Sorted(note.Configs), topic, topic.Home).SequenceEqual(topic.Configs)
         || (note.Defaults is { } defaults && topic.Defaults?.SequenceEqual(Sorted(defaults)) != true);
 
     public static FederationImage Apply(FederationImage image, FederationRecord.SettingsChanged changed) =>

@@ -18,6 +18,9 @@ internal sealed class ReplicaAppends(FederatedTopic topic, int partition, long u
     private int _epoch;
     private bool _isFirst = true;
 
+    /// <summary>Chooses the batches for a home on Apache Kafka; null to pass all on.</summary>
+    public CommittedRange? Committed { get; init; }
+
     /// <summary>An <see cref="OffsetAppend"/>. The first batches were read from the home's last offset on.</summary>
     public IEnumerable<RegionCall> Append(ReadOnlyMemory<byte> batches, long logStart, long end, Action<AppendAnswer> result)
     {
@@ -43,7 +46,10 @@ internal sealed class ReplicaAppends(FederatedTopic topic, int partition, long u
             yield break;
         }
 
-        var append = new AppendRecords(topic, partition, records, logStart, end);
+        var append = new AppendRecords(topic, partition, Committed?.Filter(records, end) ?? records, logStart, end)
+        {
+            IsCommitted = Committed is not null,
+        };
         yield return append;
         result(isWhole || append.Result.Error != ErrorCode.None ? append.Result : append.Result with { Error = ErrorCode.CorruptMessage });
     }

@@ -63,6 +63,9 @@ public abstract record SourceEffect
     /// </summary>
     public sealed record NoteCopies(int Broker, ImmutableArray<CopiedEnd> Ends) : SourceEffect;
 
+    /// <summary>The same for a home on Apache Kafka, for which gateways wait instead of brokers.</summary>
+    internal sealed record ConfirmCopies(string Topic, WriteGuards.HomeTerm Term, ImmutableArray<CopiedEnd> Ends) : SourceEffect;
+
     /// <summary>The payload is not wanted.</summary>
     public sealed record Release(BatchPayload Payload) : SourceEffect;
 

@@ -29,7 +29,18 @@ public sealed partial class SourceMachine
             return;
         }
 
-        foreach (var broker in _copiesDue.Where(p => p is { IsWanted: true, AheadSince: null, Leader: >= 0, CopiedEnd: >= 0 }).GroupBy(p => p.Leader))
+        var byKafka = _copiesDue.Where(static p => p is { IsWanted: true, AheadSince: null, Leader: >= 0, CopiedEnd: >= 0 })
+            .ToLookup(p => _image.Topics.GetValueOrDefault(p.Topic.Name)?.IsOnKafka(region) == true);
+
+        // A mirror that ends above the home's log has other records.
+        foreach (var some in byKafka[true].Where(static p => p.CopiedEnd <= p.HighWatermark).GroupBy(static p => p.Topic))
+        {
+            var (name, id) = (some.Key.Name, some.Key.Id);
+            outbox.Add(new SourceEffect.ConfirmCopies(
+                name, new(id, _image.Topics[name].HomeSince), [.. some.Select(p => new CopiedEnd(id, p.Index, p.CopiedEnd))]));
+        }
+
+        foreach (var broker in byKafka[false].GroupBy(static p => p.Leader))
         {
             outbox.Add(new SourceEffect.NoteCopies(broker.Key, [.. broker.Select(p => new CopiedEnd(p.Topic.Id, p.Index, p.CopiedEnd))]));
         }

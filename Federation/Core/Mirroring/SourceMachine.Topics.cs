@@ -151,10 +151,12 @@ public sealed partial class SourceMachine
     // Returns whether to ask the cluster again soon, because a partition has no leader or was added in the ledger but not on the cluster yet.
     private bool Take(SourceTopic topic, ResolvedTopic answer, Outbox<SourceEffect> outbox)
     {
+        var known = _image.Topics.GetValueOrDefault(topic.Name);
+        answer = answer with { Configs = WriteGuards.KafkaRpo.Complete(answer.Configs ?? topic.Configs, known, region) };
         var isNews = topic.Id == Guid.Empty || answer.Leaders.Length > topic.Partitions.Count
-            || (answer.Configs is { } configs && !configs.SequenceEqual(topic.Configs));
+            || !answer.Configs.SequenceEqual(topic.Configs);
         topic.Id = answer.Id;
-        topic.Configs = answer.Configs ?? topic.Configs;
+        topic.Configs = answer.Configs;
         _byId[topic.Id] = topic;
         var isLeaderless = false;
         for (var i = 0; i < answer.Leaders.Length; i++)
@@ -178,7 +180,7 @@ public sealed partial class SourceMachine
             outbox.Add(new SourceEffect.SendTopic(topic.Handle, topic.Id, topic.Partitions.Count, topic.Configs));
         }
 
-        var isIncomplete = isLeaderless || answer.Leaders.Length < _image.Topics.GetValueOrDefault(topic.Name)?.Partitions;
+        var isIncomplete = isLeaderless || answer.Leaders.Length < known?.Partitions;
         if (!isIncomplete)
         {
             _unresolved.Remove(topic.Name);

@@ -9,6 +9,8 @@ namespace Federation.Core.RegionControl;
 /// </summary>
 public sealed class ForkSettlement
 {
+    private const int MaxPolls = 50;
+    private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
     private readonly RegionMachine _machine;
     private readonly TopicSelection _due;
@@ -41,12 +43,37 @@ public sealed class ForkSettlement
                 var reconcile = new ReconcileFork(topic, fork, range);
                 yield return reconcile;
                 done = reconcile.Result;
+                var isGuarded = topic.IsOnKafka(topic.Home) && RpoRules.Applies(topic.Configs);
+                yield return All.One(isGuarded ? AwaitMirrors(topic, range.Partition) : []);
             }
 
             yield return new Log($"{topic.ClusterName} partition {done.Partition}: appended {done.Appended} records of {fork.Topic}; the topic already had {done.Present}");
             yield return All.One(
                 Note(topic, new FederationCommand.NoteReconciled(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), done)));
         }
+    }
+
+    /// <summary>Apache Kafka acknowledges the records without the mirrors, and the fork may be deleted next.</summary>
+    private static IEnumerable<RegionCall> AwaitMirrors(FederatedTopic topic, int partition)
+    {
+        long EndOf(ReadReplicas read) => read is { Failure: null, Result: [var log] } ? log.Ends.ElementAtOrDefault(partition) : -1;
+
+        var home = new ReadReplicas(null, [topic.HomeId!.Value]);
+        yield return home;
+        for (var polls = 0; polls < MaxPolls && EndOf(home) >= 0; polls++)
+        {
+            var mirrors = topic.Mirrors.Where(region => !topic.IsCutDue(region))
+                .Select(region => new ReadReplicas(region, home.Topics) { MayFail = true, Limit = RetryAfter }).ToList();
+            yield return All.Calls(mirrors);
+            if (mirrors.Count(mirror => EndOf(mirror) >= EndOf(home)) >= RpoRules.RegionsOf(topic.Configs))
+            {
+                yield break;
+            }
+
+            yield return new Pause(PollEvery);
+        }
+
+        yield return new Fail("the topic has rpo.max, and too few mirrors have the appended records");
     }
 
     private static IEnumerable<RegionCall> Note(FederatedTopic topic, FederationCommand.OfMove command)

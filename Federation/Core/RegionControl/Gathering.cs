@@ -153,7 +153,17 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
 
     private IEnumerable<RegionCall> Copy(int partition, RegionId region, long end, Progress log)
     {
-        var target = new ReplicaAppends(topic, partition, end);
+        // With rpo.max, the records after a transaction may have been acknowledged because this mirror has them.
+        var committed = topic.IsOnKafka(topic.Home) && RpoRules.Applies(topic.Configs) ? new CommittedRange() : null;
+        if (committed is not null)
+        {
+            var scan = new LogReader(new(region, topic.ClusterName, partition, log.End, end), Read) { IsRemote = true };
+            log.WaitsForSource = IsWaiting;
+            yield return All.One(scan.Run(committed.Scan));
+            end = Math.Min(end, committed.OpenFrom ?? scan.Next);
+        }
+
+        var target = new ReplicaAppends(topic, partition, end) { Committed = committed };
 
         // Begin with the last batch that this region has, so that its cluster compares it.
         var source = new LogReader(new(region, topic.ClusterName, partition, Math.Max(0, log.End - 1), end), Read) { IsRemote = true };

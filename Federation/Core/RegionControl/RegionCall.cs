@@ -95,7 +95,12 @@ public abstract record RegionCall
     /// <summary>Appends another replica's batches at their own offsets. Batches that the region already has are compared.</summary>
     /// <param name="LogStart">The other replica has no records before this offset.</param>
     /// <param name="CompleteFrom">From this offset on, the batches are all that the other replica has.</param>
-    public sealed record AppendRecords(FederatedTopic Topic, int Partition, ReadOnlyMemory<byte> Records, long LogStart, long CompleteFrom) : Of<AppendAnswer>;
+    public sealed record AppendRecords(FederatedTopic Topic, int Partition, ReadOnlyMemory<byte> Records, long LogStart, long CompleteFrom)
+        : Of<AppendAnswer>
+    {
+        /// <summary>The batches have no records of open or aborted transactions.</summary>
+        internal bool IsCommitted { get; init; }
+    }
 
     /// <summary>Reads whole batches from a region's replica. If the records at the offset were deleted, the result has none, and the log start offset.</summary>
     public sealed record ReadRecords(RegionId Region, FederatedTopic Topic, int Partition, long Offset) : Of<(byte[] Records, long From)>;

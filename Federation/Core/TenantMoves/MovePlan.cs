@@ -104,6 +104,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     internal static List<KeyValuePair<string, string>> SettingsToTry(IEnumerable<SampledTopic> topics) =>
     [
         .. topics.SelectMany(static topic => topic.Settings.Concat(topic.Defaults.Where(static setting => KeepsRecords(setting.Key))))
+            .Where(static setting => !RpoRules.IsSetting(setting.Key))
             .DistinctBy(static setting => (setting.Key, KeepsRecords(setting.Key) ? setting.Value : null)),
     ];
 

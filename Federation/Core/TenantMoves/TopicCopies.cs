@@ -3,6 +3,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
+using Federation.Core.WriteGuards;
 using Kernel;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
@@ -154,6 +155,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
             yield break;
         }
 
+        yield return All.Calls(KafkaRpo.TakeOver(run.Machine.Image, topic));
         var kafka = new KafkaTopic(topic.ClusterName);
         var settings = new KafkaSettings(kafka, topic.Configs);
         yield return kafka.Find();
@@ -173,9 +175,10 @@ internal sealed class TopicCopies(MoveRun run, long number)
             && (entry.KafkaId is { } id ? id == copy.Id : copy is { IsComplete: true, EndSum: 0 }));
 
     /// <summary>Mirrors have the defaults of their homes, so the topics of one cluster can have different ones.</summary>
-    private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) => MovePlan.DefaultsToKeep(sample, _trial!)
-        .SetItems(CarriedSettings.Of(run.Machine.Image.MovesOf(Region, run.Tenant.Name), sample))
-        .SetItems(_back.Find(sample.Name) is { } before ? before.Settings.Where(setting => before.LeftOut.Contains(setting.Key)) : []);
+    private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) =>
+        KafkaRpo.Complete(MovePlan.DefaultsToKeep(sample, _trial!), run.Machine.Image.Topics.GetValueOrDefault(sample.Name), Region)
+            .SetItems(CarriedSettings.Of(run.Machine.Image.MovesOf(Region, run.Tenant.Name), sample))
+            .SetItems(_back.Find(sample.Name) is { } before ? before.Settings.Where(one => before.LeftOut.Contains(one.Key)) : []);
 
     private bool IsReady(MovedTopic topic) => !run.IsToKafka || topic is { KafkaId: not null, IsFilling: false };
 

@@ -1,6 +1,6 @@
-using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy;
+using Federation.Core.WriteGuards;
 using Federation.Gateway.Connections;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -37,7 +37,16 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
     /// <summary>Replaces each value that the request has for a setting.</summary>
     protected abstract void Rewrite(TResource resource, string setting, Func<string, string> rewrite);
 
-    /// <summary>Adds the answer for a resource that was not changed.</summary>
+    /// <summary>What the request does to rpo.max and rpo.regions.</summary>
+    protected abstract SettingChanges RpoOf(TResource resource);
+
+    /// <summary>Removes these two settings from the request.</summary>
+    protected abstract void RemoveRpo(TResource resource);
+
+    /// <summary>Removes the answer for a topic if the cluster has accepted its change. Returns whether it has.</summary>
+    protected abstract bool TakeAccepted(TResponse response, string topic);
+
+    /// <summary>Adds the answer for a resource that the gateway itself has decided about.</summary>
     protected abstract void Refuse(TResponse response, TResource resource, ErrorCode error, string? reason);
 
     protected override TResponse Refused(GatewayRequest r, TRequest request, ErrorCode error, string? reason)
@@ -58,10 +67,17 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
             return r.Write(WithRefused(new TResponse()));
         }
 
+        var forLedger = TakeRpo(r, request);
         using var reply = await AskAsync(r, Controller(r), request).ConfigureAwait(false);
         if (reply is null)
         {
             return Answer.Close;
+        }
+
+        foreach (var (resource, command) in forLedger.Where(one => !r.IsTrial && TakeAccepted(reply.Message, Of(one.Resource).Name)))
+        {
+            var (error, reason) = await r.ExecuteAsync(command).ConfigureAwait(false);
+            Refuse(reply.Message, resource, error == ErrorCode.DuplicateResource ? ErrorCode.PolicyViolation : error, reason);
         }
 
         r.ToTenant(reply.Message, said: said.Contains);
@@ -78,18 +94,35 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
     private (ErrorCode Error, string Reason)? Prepare(GatewayRequest r, TResource resource) =>
         Refusal(r.Tenant, Of(resource)) ?? WhyNoRpo(r, resource) ?? LimitRetention(r, resource) ?? NameDeadLetterTopic(r, resource);
 
-    /// <summary>The home's cluster would accept rpo.max, because it does not know that a mirror is on Apache Kafka.</summary>
+    private FederatedTopic? TopicOf(GatewayRequest r, TResource resource) => Of(resource) is (ResourceTypes.Topic, var name)
+        ? r.Connection.Image?.Topics.GetValueOrDefault(r.Tenant.Names.TopicToCluster(name)) : null;
+
+    /// <summary>No cluster can check rpo.max for a topic whose home or mirror is on Apache Kafka.</summary>
     private (ErrorCode Error, string Reason)? WhyNoRpo(GatewayRequest r, TResource resource)
     {
-        if (Of(resource) is not (ResourceTypes.Topic, var name) || ValueOf(resource, RpoRules.MaxConfig) is not { } max
-            || r.Connection.Image?.Topics.GetValueOrDefault(r.Tenant.Names.TopicToCluster(name)) is not { } topic)
+        var isUpgraded = r.Connection.Homes.Fence?.Guard?.IsUpgraded() == true;
+        return TopicOf(r, resource) is { } topic && KafkaRpo.WhyRefused(r.Connection.Image!, topic, RpoOf(resource), isUpgraded) is { } why
+            ? (ErrorCode.InvalidConfig, why) : null;
+    }
+
+    /// <summary>Removes the settings that the ledger stores for Apache Kafka, and returns the commands that change them.</summary>
+    private List<(TResource Resource, FederationCommand Command)> TakeRpo(GatewayRequest r, TRequest request)
+    {
+        var commands = new List<(TResource, FederationCommand)>();
+        foreach (var resource in Resources(request))
         {
-            return null;
+            if (TopicOf(r, resource) is { } topic && topic.Home == r.Tenant.View.Region && topic.IsOnKafka(topic.Home))
+            {
+                var changes = RpoOf(resource);
+                RemoveRpo(resource);
+                if (changes.Values.Any(change => change.Value is not null || topic.Configs.ContainsKey(change.Key)))
+                {
+                    commands.Add((resource, KafkaRpo.CommandOf(topic, changes)));
+                }
+            }
         }
 
-        var changed = topic with { Configs = topic.Configs.SetItem(RpoRules.MaxConfig, max) };
-        var why = KafkaRules.WhyRefused(changed) ?? Core.Bundles.CutRules.WhyRefused(r.Connection.Image, changed);
-        return why is null ? null : (ErrorCode.InvalidConfig, why);
+        return commands;
     }
 
     /// <summary>Applies the operator's limit for the retention of a topic. Returns the reason if the request exceeds it, else null.</summary>
@@ -167,6 +200,16 @@ internal sealed class IncrementalAlterConfigsApi : AlterSettingsApi<IncrementalA
     protected override void Rewrite(Changed resource, string setting, Func<string, string> rewrite) =>
         resource.Configs.ForEach(config => config.Value = config.Name == setting && config.ConfigOperation != Delete && config.Value is { } value ? rewrite(value) : config.Value);
 
+    // Neither setting is a list, so other operations give an invalid value.
+    protected override SettingChanges RpoOf(Changed resource) => new(resource.Configs
+        .Where(static config => RpoRules.IsSetting(config.Name)).DistinctBy(static config => config.Name)
+        .ToDictionary(static one => one.Name, one => one.ConfigOperation == Delete ? null : ValueOf(resource, one.Name) ?? ""));
+
+    protected override void RemoveRpo(Changed resource) => resource.Configs.RemoveAll(static config => RpoRules.IsSetting(config.Name));
+
+    protected override bool TakeAccepted(IncrementalAlterConfigsResponse response, string topic) =>
+        response.Responses.RemoveAll(one => one is { ErrorCode: 0, ResourceType: ResourceTypes.Topic } && one.ResourceName == topic) > 0;
+
     protected override void Refuse(IncrementalAlterConfigsResponse response, Changed resource, ErrorCode error, string? reason) => response.Responses.Add(
         new() { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = (short)error, ErrorMessage = reason });
 }
@@ -192,6 +235,14 @@ internal sealed class AlterConfigsApi : AlterSettingsApi<AlterConfigsRequest, Al
 
     protected override void Rewrite(Replaced resource, string setting, Func<string, string> rewrite) =>
         resource.Configs.ForEach(config => config.Value = config.Name == setting && config.Value is { } value ? rewrite(value) : config.Value);
+
+    protected override SettingChanges RpoOf(Replaced resource) =>
+        new(KafkaRpo.Names.ToDictionary(static name => name, name => ValueOf(resource, name)));
+
+    protected override void RemoveRpo(Replaced resource) => resource.Configs.RemoveAll(static config => RpoRules.IsSetting(config.Name));
+
+    protected override bool TakeAccepted(AlterConfigsResponse response, string topic) =>
+        response.Responses.RemoveAll(one => one is { ErrorCode: 0, ResourceType: ResourceTypes.Topic } && one.ResourceName == topic) > 0;
 
     protected override void Refuse(AlterConfigsResponse response, Replaced resource, ErrorCode error, string? reason) => response.Responses.Add(
         new() { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = (short)error, ErrorMessage = reason });

@@ -51,7 +51,10 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         }
     }
 
-    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request)
+    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request) => ForwardAsync(r, request, confirm: null);
+
+    /// <param name="confirm">Delays the coordinator's success, and returns the error that replaces it, or none.</param>
+    protected async ValueTask<Answer> ForwardAsync(GatewayRequest r, TRequest request, Func<Task<ErrorCode>>? confirm)
     {
         if (HeldGroups.Refuses(r, request))
         {
@@ -81,6 +84,11 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
             && ErrorOf(response) == 0)
         {
             r.Connection.Traffic.CountClient(tenant, request, response);
+        }
+
+        if (confirm is not null && ErrorOf(response) == 0 && await confirm().ConfigureAwait(false) is not ErrorCode.None and var error)
+        {
+            response = Refused(r, request, error);
         }
 
         Change(r, request, response);

@@ -78,6 +78,19 @@ internal static class CoordinatorCalls
         return Find(r, isTransaction, key) is { } second && second != first ? await ask(second).ConfigureAwait(false) : null;
     }
 
+    /// <summary>Asks the coordinator for the state of a transaction; null if it is unreachable.</summary>
+    public static async Task<DescribeTransactionsResponse.DescribedTransaction?> DescribeTransactionAsync(GatewayRequest r, string id)
+    {
+        var question = new DescribeTransactionsRequest { TransactionalIds = [id] };
+        using var reply = await AskAsync(
+            r,
+            isTransaction: true,
+            id,
+            broker => r.AskFirstAsync<DescribeTransactionsResponse>(broker, question, 0),
+            static answer => answer.TransactionStates.FirstOrDefault()?.ErrorCode ?? 0).ConfigureAwait(false);
+        return reply?.Message.TransactionStates.FirstOrDefault();
+    }
+
     /// <summary>The cluster that coordinates a key. Null while its bundle moves, or the home's address is unknown.</summary>
     public static UpstreamCluster? ClusterOf(GatewayRequest r, string key) =>
         BundleRoutes.Exist(r) && r.Tenant.Names.Owns(key)

@@ -45,6 +45,7 @@ internal sealed class DescribeConfigsApi : GatewayApi<DescribeConfigsRequest, De
             return Answer.Close;
         }
 
+        RpoSettings.AddTo(r, request, reply.Message);
         foreach (var result in reply.Message.Results)
         {
             r.Tenant.Configs.Apply(result);

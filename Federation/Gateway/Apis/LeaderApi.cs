@@ -69,6 +69,9 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     protected virtual ValueTask<UpstreamReply<TResponse>?> AskLeaderAsync(GatewayRequest r, UpstreamBroker broker, TRequest part) =>
         r.AskAsync<TResponse>(broker, part);
 
+    /// <summary>Delays a merged answer, which has the cluster's names, and may change it. Must not throw.</summary>
+    protected virtual Task HoldAsync(GatewayRequest r, TResponse response) => Task.CompletedTask;
+
     /// <summary>Removes the addresses of real brokers from a merged answer, which has the cluster's names.</summary>
     protected virtual void Clean(GatewayRequest r, TResponse response)
     {
@@ -250,7 +253,9 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     {
         var isEmpty = refused is not null && Topics(request).Count == 0;
         var reply = isEmpty ? null : await SendAsync(r, r.Connection.AnyBroker(), request).ConfigureAwait(false);
-        return Finish(r, reply?.Message ?? Unreached(request), refused, isSplit: false, reply is null ? [] : [reply]);
+        var response = reply?.Message ?? Unreached(request);
+        await HoldAsync(r, response).ConfigureAwait(false);
+        return Finish(r, response, refused, isSplit: false, reply is null ? [] : [reply]);
     }
 
     private ValueTask<UpstreamReply<TResponse>?> SendAsync(GatewayRequest r, UpstreamBroker? broker, TRequest part) =>
@@ -276,6 +281,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
             }
         }
 
+        await HoldAsync(r, merged!).ConfigureAwait(false);
         return Finish(r, merged!, refused, isSplit: parts.Count > 1, [.. replies.OfType<IDisposable>()]);
     }
 

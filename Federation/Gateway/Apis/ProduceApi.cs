@@ -39,7 +39,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     /// </summary>
     protected override bool Knows(GatewayRequest r, ProduceRequest request) =>
         base.Knows(r, request) && NextStep(r, request) is null && FirstLookUps(r, request) is null && (!NeedsNames(r, request) || KnowsNames(r, request))
-        && (!TopicPolicies.Exist(r) || ProducedRecords.TryCheck(r, request));
+        && GuardedWrites.FetchLeases(r, request) is null && (!TopicPolicies.Exist(r) || ProducedRecords.TryCheck(r, request));
 
     protected override async ValueTask LookUpAsync(GatewayRequest r, ProduceRequest request)
     {
@@ -59,6 +59,8 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         {
             await step.ConfigureAwait(false);
         }
+
+        await (GuardedWrites.FetchLeases(r, request) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>Clients retry after the error for a read-only tenant. So they lose nothing if the operator soon decides to keep the tenant.</summary>
@@ -79,6 +81,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     {
         var refused = base.TakeRefused(r, request);
         refused = KafkaHomeWrites.TakeFenced(r, request) is { } fenced ? [.. refused ?? [], .. fenced] : refused;
+        refused = GuardedWrites.TakeRefused(r, request) is { } guarded ? [.. refused ?? [], .. guarded] : refused;
         return (TopicPolicies.Exist(r) || HasRefusedProducer(r, request)) && TopicPolicies.TakeRefused(r, request) is { } others ? [.. refused ?? [], .. others] : refused;
     }
 
@@ -128,12 +131,29 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
             sends = r.Connection.Writes.Forward(r.Written!, part, broker is null ? null : new ProduceTarget(broker.Region, broker.NodeId));
         }
 
+        if (broker is not null)
+        {
+            GuardedWrites.NoteSent(r, broker.Region, part);
+        }
+
         TrafficMeter.NoteSent(r.SentBatches, part);
         return sends;
     }
 
-    protected override ProduceRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, ProduceRequest part) =>
-        broker.Region != r.Tenant.View.Region && KafkaHomeWrites.WithHomeIds(r, part.TopicData) is { } topics ? With(part, topics) : part;
+    protected override ProduceRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, ProduceRequest part)
+    {
+        if (part.Acks == 1 && r.Guarded is { NeedsAllReplicas: true })
+        {
+            part = With(part, part.TopicData);
+            part.Acks = -1;
+        }
+
+        var topics = broker.Region == r.Tenant.View.Region ? null : KafkaHomeWrites.WithHomeIds(r, part.TopicData);
+        return topics is null ? part : With(part, topics);
+    }
+
+    protected override Task HoldAsync(GatewayRequest r, ProduceResponse response) =>
+        r.Guarded?.ConfirmAsync(r, response) ?? Task.CompletedTask;
 
     protected override void Clean(GatewayRequest r, ProduceResponse response)
     {

@@ -97,6 +97,25 @@ internal sealed class EndTxnApi : CoordinatorApi<EndTxnRequest, EndTxnResponse>
 
     protected override EndTxnResponse Refused(GatewayRequest r, EndTxnRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
 
+    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, EndTxnRequest request)
+    {
+        var isPlainCommit = request is { Committed: true, TransactionalId.Length: > 0 }
+            && BundleRoutes.OfId(r, request.TransactionalId) is null;
+        if (!isPlainCommit || GuardedWrites.GuardOf(r) is not { } guard)
+        {
+            return await base.ServeAsync(r, request).ConfigureAwait(false);
+        }
+
+        var commit = new GuardedCommit(r, guard, r.Tenant.Names.TransactionalIdToCluster(request.TransactionalId));
+        return await commit.PrepareAsync().ConfigureAwait(false) switch
+        {
+            ErrorCode.None => await ForwardAsync(r, request, commit.ConfirmAsync).ConfigureAwait(false),
+            ErrorCode.ProducerFenced when r.Version < FirstWithProducerFenced =>
+                r.Write(Refused(r, request, ErrorCode.InvalidProducerEpoch)),
+            var error => r.Write(Refused(r, request, error)),
+        };
+    }
+
     /// <summary>
     /// The new home of a bundle does not know the producers of the old one, which may have committed this transaction. After INVALID_PRODUCER_ID_MAPPING, some clients
     /// would report it as aborted.

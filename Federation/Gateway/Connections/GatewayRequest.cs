@@ -105,6 +105,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>The record batches that were sent to brokers.</summary>
     public List<SentBatch> SentBatches => field ??= new(capacity: 1);
 
+    /// <summary>Those of them whose acknowledgements wait for rpo.max or need a lease; null if there are none.</summary>
+    public GuardedWrites? Guarded { get; set; }
+
     /// <summary>Whether a record batch is too large to be checked on the thread of an event loop (<see cref="LargeBatches"/>).</summary>
     public bool HasLargeBatch { get; set; }
 

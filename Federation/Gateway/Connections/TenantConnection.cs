@@ -144,6 +144,9 @@ internal sealed class TenantConnection(
     /// <summary>The transactional id, with its tenant's prefix, to which the gateway has refused to add a topic or a group since the last EndTxn.</summary>
     public string? RefusedTransaction { get; set; }
 
+    /// <summary>The transaction that the client has last tried to commit, if a <see cref="GuardedCommit"/> has described it.</summary>
+    public Protocol.Wire.Messages.DescribeTransactionsResponse.DescribedTransaction? LastCommit { get; set; }
+
     /// <summary>The order of requests that wait for a look-up.</summary>
     public LookUps LookUps { get; } = new();
 

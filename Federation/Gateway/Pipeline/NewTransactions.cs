@@ -35,18 +35,9 @@ internal static class NewTransactions
         r.Connection.Image is { } image && TransactionWait.MovesOf(image, id, topics).Any();
 
     /// <summary>Whether a move may be waiting for this transaction. Only its coordinator knows that.</summary>
-    private static async ValueTask<bool> MayBeOpenAsync(GatewayRequest r, string id)
-    {
-        var question = new DescribeTransactionsRequest { TransactionalIds = [id] };
-        using var reply = await CoordinatorCalls.AskAsync(
-            r,
-            isTransaction: true,
-            id,
-            broker => r.AskFirstAsync<DescribeTransactionsResponse>(broker, question, 0),
-            static answer => answer.TransactionStates.FirstOrDefault()?.ErrorCode ?? 0).ConfigureAwait(false);
-        return reply?.Message.TransactionStates is not [{ ErrorCode: 0 } state]
-            || (state.TransactionState == "Ongoing" && IsMoving(r, id, state.Topics.Select(static topic => topic.Topic)));
-    }
+    private static async ValueTask<bool> MayBeOpenAsync(GatewayRequest r, string id) =>
+        await CoordinatorCalls.DescribeTransactionAsync(r, id).ConfigureAwait(false) is not { ErrorCode: 0 } state
+        || (state.TransactionState == "Ongoing" && IsMoving(r, id, state.Topics.Select(static topic => topic.Topic)));
 
     /// <summary>The cluster's name for the transactional id; null if the request cannot begin a transaction.</summary>
     private static string? IdOf(GatewayRequest r)

@@ -1,6 +1,7 @@
 using System.Net;
 using Federation.Mirror.Groups;
 using Federation.Mirror.Sharing;
+using Federation.Mirror.WriteGuards;
 using Kernel;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -48,6 +49,7 @@ internal sealed class LinkServer : IAsyncDisposable
         builder.Services.AddSingleton(service);
         builder.Services.AddSingleton(offsets);
         builder.Services.AddSingleton(tunnel);
+        builder.Services.AddSingleton(new GuardService(service.Copies, options.Leases));
         if (processes is not null)
         {
             builder.Services.AddSingleton(processes);
@@ -83,6 +85,7 @@ internal sealed class LinkServer : IAsyncDisposable
         app.MapGrpcService<LinkService>();
         app.MapGrpcService<OffsetsService>();
         app.MapGrpcService<TunnelService>();
+        app.MapGrpcService<GuardService>();
         if (processes is not null)
         {
             app.MapGrpcService<ProcessService>();

@@ -3,6 +3,7 @@ using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Federation.Core.Regions;
 using Federation.Mirror.Sharing;
+using Federation.Mirror.WriteGuards;
 using Google.Protobuf;
 using Grpc.Core;
 using Hosting;
@@ -36,6 +37,9 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
 
     /// <summary>See <see cref="SourceLoop.Lags"/>, for each destination since the start.</summary>
     public IReadOnlyDictionary<RegionId, DurationHistogram> Lags => _lags;
+
+    /// <summary>The gateways that wait for these streams.</summary>
+    public CopyWaits Copies { get; } = new(options.View, options.Clock);
 
     /// <summary>Streams that are open.</summary>
     public IReadOnlyList<SourceLoop> Loops
@@ -138,6 +142,7 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
             await using var loop = new SourceLoop(options with { Cluster = cluster }, route with { ReadsRanges = readsRanges }, agreed)
             {
                 Lags = _lags.GetOrAdd(route.Destination.Region, static _ => DurationHistogram.OfLatencies()),
+                Copies = readsRanges ? null : Copies,
             };
             try
             {

@@ -94,6 +94,7 @@ internal sealed class SourceCluster(ClusterAddress cluster, string clientId, Tim
         var request = new NoteCopiesRequest
         {
             Region = destination.Name,
+            IsCommittedOnly = !hasTransactions,
             Proof = LinkProof.Of(secret.Span, ApiKey.NoteCopies),
             Partitions = [.. copies.Ends.Select(e => new NoteCopiesRequest.PartitionCopy { TopicId = e.TopicId, Index = e.Partition, EndOffset = e.End })],
         };

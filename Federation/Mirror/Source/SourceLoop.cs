@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.Links;
 using Federation.Core.Mirroring;
+using Federation.Mirror.WriteGuards;
 using Google.Protobuf;
 using Grpc.Core;
 using Hosting;
@@ -55,6 +56,9 @@ internal sealed class SourceLoop : IAsyncDisposable
 
     /// <summary>Gets the time from a commit here to its acknowledgement by the destination.</summary>
     public required DurationHistogram Lags { get; init; }
+
+    /// <summary>Gets the destination's end offsets for homes on Apache Kafka.</summary>
+    public CopyWaits? Copies { get; init; }
 
     /// <summary>Bytes of batches pushed on this stream.</summary>
     public long PushedBytes => _loop.Read(() => _machine.PushedBytes);
@@ -193,6 +197,9 @@ internal sealed class SourceLoop : IAsyncDisposable
                 break;
             case SourceEffect.NoteCopies copies:
                 _ = _cluster.NoteCopiesAsync(copies, Destination, _options.Secret);
+                break;
+            case SourceEffect.ConfirmCopies copies:
+                Copies?.Copied(copies, Destination);
                 break;
             case SourceEffect.Release release:
                 release.Payload.Dispose();

@@ -11,7 +11,10 @@ internal sealed class FencedSchemaLog(ISchemaLog log, WriteFence fence, SchemaLo
     {
         using var pass = fence.Enter(tenant);
         return fence.IsFenced(SchemaLogs.ClusterTopicOf(tenant)) || (logs.Exists(tenant) && !logs.IsHome(tenant)) ? throw new IOException("its home is moving to another region or cluster")
-            : await log.AppendAsync(entries, expectedOffset, cancel).ConfigureAwait(false);
+            : await (fence.Guard?.WriteAsync(SchemaLogs.ClusterTopicOf(tenant), 0, Append, first => first + entries.Count) ?? Append())
+                .ConfigureAwait(false);
+
+        Task<long> Append() => log.AppendAsync(entries, expectedOffset, cancel);
     }
 
     public Task<SchemaLogBounds> OpenAsync(CancellationToken cancel) => log.OpenAsync(cancel);

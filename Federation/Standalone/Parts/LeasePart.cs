@@ -24,7 +24,7 @@ internal sealed class LeasePart : IRegionPart
         _leases = new(context.Clusters, cluster => new(
             context.Region,
             ledger.For(cluster),
-            new LeasedBrokers(cluster.Address, clock, context.Federation.Secret),
+            new LeasedGateways(cluster, ledger.For(cluster), new(cluster.Address, clock, context.Federation.Secret), context.Leases, clock),
             context.Federation.Peers.Find,
             clock,
             context.For(cluster).Logger("homes")));

@@ -34,6 +34,7 @@ internal sealed class LinkPart : IRegionPart
             : role.Distance > TimeSpan.Zero ? new Up.Distance(role.Distance, context.Clock).Delay : null,
         SecureConnections = context.Federation.SecureConnections,
         View = context.Ledger,
+        Leases = context.Leases,
         IsActive = () => context.IsActive,
         Node = context.Federation.Node,
         Execute = context.Ledger.ExecuteAsync,

@@ -1,4 +1,5 @@
 using Federation.Clusters;
+using Federation.Clusters.WriteGuards;
 using Federation.Control;
 using Federation.Control.Audit;
 using Federation.Control.Http;
@@ -104,6 +105,9 @@ public sealed record RegionContext(RegionOptions Options, int Slot, FederationCo
         MachineTls = Federation.Tls?.Client,
         Logger = Federation.Loggers.CreateLogger($"{Options.Region}.clusters"),
     };
+
+    /// <summary>The leases of those that are Apache Kafka.</summary>
+    internal RenewedLeases Leases { get; } = new(Federation.Clock);
 
     /// <summary>How to reach the cluster that the region's configuration names, or that of <see cref="For(MemberCluster)"/>.</summary>
     public ClusterAddress Cluster { get => field ?? Clusters.Configured; private init; }

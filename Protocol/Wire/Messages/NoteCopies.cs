@@ -20,6 +20,10 @@ public sealed partial class NoteCopiesRequest
     [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 
+    /// <summary>The region gets the records of a transaction only after its commit, as a mirror on Apache Kafka does.</summary>
+    [Field("0+", Tag = 1, Tagged = "0+")]
+    public bool IsCommittedOnly { get; set; }
+
     [KafkaStruct]
     public sealed partial class PartitionCopy
     {

@@ -55,7 +55,6 @@ internal sealed class PairCounts
     private static bool IsSupported(Enum row, Feature feature) => row switch
     {
         Feature other => Plan.CanCombine(feature, other),
-        Command.ChangeFailover => feature != Feature.ApacheKafka,
         _ => true,
     };
 }

@@ -82,6 +82,11 @@ internal sealed class Plan
             {
                 Features.Add(feature);
             }
+
+            if (HasBundleOnKafka && (Has(Feature.RpoZero) || Has(Feature.AutoFailover)))
+            {
+                Features.Remove(feature);
+            }
         }
 
         Regions = Has(Feature.AutoFailover) || focus.NeedsThreeRegions || random.Chance(0.25) ? ["eu", "us", "ap"] : ["eu", "us"];
@@ -107,11 +112,14 @@ internal sealed class Plan
 
     public List<TopicPlan> Topics { get; } = [];
 
+    /// <summary>Such a bundle can have neither rpo.max nor automatic failover.</summary>
+    public bool HasBundleOnKafka => Has(Feature.Bundle) && Has(Feature.ApacheKafka);
+
     public TopicPlan this[string topic] => Topics.Single(one => one.Name == topic);
 
     /// <summary>False for what the product refuses: see docs/evaluate/guarantees.md.</summary>
     public static bool CanCombine(Feature one, Feature other) => (one < other ? (one, other) : (other, one))
-        is not ((Feature.RpoZero or Feature.AutoFailover, Feature.ApacheKafka) or (Feature.Compaction, Feature.Tiering));
+        is not (Feature.Compaction, Feature.Tiering);
 
     public bool Has(Feature feature) => Features.Contains(feature);
 

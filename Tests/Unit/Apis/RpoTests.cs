@@ -126,6 +126,34 @@ public sealed class RpoTests
     }
 
     [Fact]
+    public async Task With_a_mirror_on_Apache_Kafka_a_transaction_waits_only_at_its_commit()
+    {
+        var regions = new OtherRegions(new Rpo(TimeSpan.Zero, 1), leaderEpoch: 0, logEnd: 0, Clock.System, NullLogger.Instance);
+        PartitionWorld.Committed records = new(), plain = new(), commit = new(), repeated = new();
+        regions.AwaitInTransaction(producerId: 7, end: 2, logEnd: 2, records, 0);
+        regions.Await(3, plain, 0);
+        Assert.False(records.Task.IsCompleted);
+        regions.Copied("us", 0, isCommittedOnly: true);
+        Assert.Equal((true, false), (records.Task.IsCompleted, plain.Task.IsCompleted));
+
+        regions.GiveUp();
+        Assert.NotNull(regions.WhyRefused());
+        Assert.Null(regions.WhyRefused(isInTransaction: true));
+
+        // A later transaction may keep the marker from the mirror.
+        regions.AwaitCommit(producerId: 7, markerEnd: 5, commit);
+        Assert.False(commit.Task.IsCompleted);
+        regions.Copied("us", 2, isCommittedOnly: true);
+        Assert.True(commit.Task.IsCompleted);
+        Assert.Equal(ErrorCode.None, await commit.Task);
+
+        // Federation's brokers would abort records without a marker.
+        regions.Copied("ap", 4);
+        regions.AwaitCommit(producerId: 7, markerEnd: 5, repeated);
+        Assert.False(repeated.Task.IsCompleted);
+    }
+
+    [Fact]
     public async Task A_failed_log_ends_the_wait()
     {
         var disk = new FaultyStorage();

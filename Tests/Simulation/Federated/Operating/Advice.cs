@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.WriteGuards;
 using Protocol.Contracts.Control;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
@@ -19,7 +20,17 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
     public Task RepairAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: false));
 
     /// <summary>Returns when no finding is left.</summary>
-    public Task DecideAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: true));
+    public async Task DecideAsync()
+    {
+        // `fed moves reconcile` names this step when it refuses a fork.
+        var blocked = world.Ledger.Topics.Values.Where(static topic => GuardRules.WhyNotAppended(topic) is not null).ToList();
+        await AlterAsync("--delete-config rpo.max");
+        await World.EventuallyAsync("N6", () => FollowAsync(decides: true));
+        await AlterAsync("--config rpo.max=0");
+
+        Task AlterAsync(string option) =>
+            Task.WhenAll(blocked.Select(topic => fed.UntilDoneAsync($"topic alter {topic.Name} {option}")));
+    }
 
     private async Task<string?> FollowAsync(bool decides)
     {
@@ -49,8 +60,9 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
     }
 
     /// <summary>A diverged mirror needs a decision only when its records have become a fork.</summary>
-    private static bool IsDecision(FindingResource finding) =>
-        Decisions.Contains(finding.Code) && !finding.Remedy.StartsWith("Wait a minute", StringComparison.Ordinal);
+    private bool IsDecision(FindingResource finding) => finding.Code == "rpo-waiting"
+        ? world.Ledger.Topics.Values.Any(static topic => GuardRules.WhyNotAppended(topic) is not null)
+        : Decisions.Contains(finding.Code) && !finding.Remedy.StartsWith("Wait a minute", StringComparison.Ordinal);
 
     /// <summary>The plan wants wrong clocks. And a bucket keeps what a lost disk had uploaded for seven days, with a finding.</summary>
     private bool MayStay(FindingResource finding) => finding is { Severity: "notice" } or { Code: "clock-skew" }

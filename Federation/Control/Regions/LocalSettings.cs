@@ -1,0 +1,43 @@
+using System.Collections.Immutable;
+using Federation.Control.Ledger;
+using Federation.Core.Homes;
+using Federation.Core.WriteGuards;
+using Kernel.Ids;
+using Protocol.Wire;
+
+namespace Federation.Control.Regions;
+
+/// <summary>The settings of a region's topics: those on its clusters, and those in the ledger (<see cref="KafkaRpo"/>).</summary>
+internal sealed class LocalSettings(RegionId region, IControlLedger ledger, LocalClusters clusters)
+{
+    /// <summary>See <see cref="IRegionPeer.ReadSettingsAsync"/>.</summary>
+    public async Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadAsync(
+        IReadOnlyList<string> names, CancellationToken cancel) => (await clusters.ReadSettingsAsync(names, cancel).ConfigureAwait(false))
+        .ToDictionary(static topic => topic.Key, IReadOnlyDictionary<string, string> (topic) => Complete(topic.Key, topic.Value));
+
+    /// <summary>See <see cref="IRegionPeer.AlterSettingsAsync"/>.</summary>
+    public async Task<SettingsAnswer> AlterAsync(string name, SettingChanges changes, bool validateOnly, CancellationToken cancel)
+    {
+        var (admin, topic) = (clusters.OfName(name).Admin, ledger.Image.Topics.GetValueOrDefault(name));
+        var isForLedger = changes.Values.Keys.Any(RpoRules.IsSetting) && !await admin.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
+        var why = topic is null ? null : KafkaRpo.WhyRefused(ledger.Image, topic, changes, ledger.AllowsLongerLeases);
+        if ((why ?? (isForLedger ? KafkaRpo.WhyInvalid(changes.ApplyTo([])) : null)) is { } refusal)
+        {
+            return SettingsAnswer.Refused(ErrorCode.InvalidConfig, refusal);
+        }
+
+        var ofCluster = changes.Values.Where(change => !isForLedger || !RpoRules.IsSetting(change.Key)).ToDictionary();
+        var answer = await admin.AlterSettingsAsync(name, ofCluster, validateOnly, cancel).ConfigureAwait(false);
+        if (answer.Error == ErrorCode.None && isForLedger && !validateOnly && topic is not null
+            && await ledger.ExecuteAsync(KafkaRpo.CommandOf(topic, changes), cancel).ConfigureAwait(false) is { Message: { } conflict })
+        {
+            return SettingsAnswer.Refused(ErrorCode.InvalidConfig, conflict);
+        }
+
+        return answer with { Configs = Complete(name, answer.Configs) };
+    }
+
+    private ImmutableSortedDictionary<string, string> Complete(string name, IReadOnlyDictionary<string, string> reported) =>
+        KafkaRpo.Complete(
+            reported.ToImmutableSortedDictionary(StringComparer.Ordinal), ledger.Image.Topics.GetValueOrDefault(name), region);
+}

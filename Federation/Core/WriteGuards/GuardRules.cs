@@ -1,0 +1,56 @@
+using Federation.Core.ApacheKafka;
+using Federation.Core.Homes;
+using Kernel.Ids;
+using Kernel.Machines;
+
+namespace Federation.Core.WriteGuards;
+
+/// <summary>Rules for topics on Apache Kafka whose rpo.max and lease the gateways enforce. Pure.</summary>
+internal static class GuardRules
+{
+    public const string NotUpgraded =
+        "rpo.max and automatic failover work on Apache Kafka once all processes are upgraded, and none has `feature-level: hold`";
+
+    /// <summary>Whether a broker's acknowledgement is not enough for the topic, if that broker is Apache Kafka.</summary>
+    public static bool NeedsGuard(this FederatedTopic topic) => topic.Failover == FailoverMode.Auto || RpoRules.Applies(topic.Configs);
+
+    /// <summary>Whether the home or a mirror is on Apache Kafka.</summary>
+    public static bool UsesKafka(this FederatedTopic topic) => topic.KafkaReplicas.Any(replica => topic.IsIn(replica.Region));
+
+    /// <summary>Whether a failover has taken the home from a region, which may have records that the topic lacks.</summary>
+    public static bool MayHaveLostRecordsOf(this FederatedTopic topic, RegionId region)
+    {
+        var isFailingOver = topic.Move is { IsFailover: true } move
+            && (move.From == region || move.LostBefore.Any(lost => lost.Region == region));
+        return topic.Home != region && (isFailingOver || topic.CutOf(region) is not null);
+    }
+
+    /// <summary>
+    /// Why a fork cannot be appended to its topic; null if it can. A replica on Apache Kafka that has a fork follows again only after
+    /// that is discarded, so the appended records would wait for it in vain.
+    /// </summary>
+    public static string? WhyNotAppended(FederatedTopic topic)
+    {
+        var following = topic.Mirrors.Count(region => topic.ForkInPlace(region) is null);
+        return following == topic.Mirrors.Length || following >= RpoRules.RegionsOf(topic.Configs) ? null
+            : $"topic {topic.Name} has rpo.max, and accepts no records while its mirrors on Apache Kafka keep forks. Discard the fork, "
+                + "add a mirror, or delete rpo.max until the fork is appended and discarded";
+    }
+
+    /// <summary>Marks the records that give such a topic a replica on Apache Kafka. Older gateways would ignore its guarantees.</summary>
+    public static Decision<FederationRecord, FederationReply> Mark(
+        FederationImage image, FederationCommand command, Decision<FederationRecord, FederationReply> decision)
+    {
+        var needsGuards = decision.Records.Count > 0 && command switch
+        {
+            FederationCommand.SetFailover or FederationCommand.SetRpo or FederationCommand.NoteKafkaReplica or FederationCommand.NoteHome
+                or FederationCommand.MoveTopic => decision.Reply.Topic is { } topic && topic.NeedsGuard() && topic.UsesKafka()
+                    && (command is not FederationCommand.MoveTopic move || topic.IsOnKafka(new(move.To))),
+            FederationCommand.BeginTenantMove { TargetKind: ClusterKind.ApacheKafka } move => image.FindCluster(move.Cluster) is { } target
+                && image.TopicsOf(new TenantId(move.Tenant)).Any(topic => topic.IsIn(target.Region) && topic.NeedsGuard()),
+            _ => false,
+        };
+        return needsGuards
+            ? decision with { Records = [.. decision.Records.Select(static one => one with { NeedsGuards = true })] } : decision;
+    }
+}

@@ -444,6 +444,49 @@ public sealed class SignInTests : IAsyncDisposable
         Assert.Equal("t", (await Door.CallAsync<MetadataResponse>(client, 12, request)).Topics[0].Name);
     }
 
+    /// <summary>Another gateway stands for the imported cluster.</summary>
+    [Theory]
+    [InlineData(BrokerAccess.Plain, true)]
+    [InlineData(BrokerAccess.ScramSha256, false)]
+    [InlineData(BrokerAccess.ScramSha512, false)]
+    public async Task The_imported_cluster_checks_a_password_until_it_is_stored(string mechanism, bool isStored)
+    {
+        await StartAsync(listener: new() { Bind = new(IPAddress.Loopback, 0), Implies = new() { Only = "acme" } });
+        var ledger = Accounts.Ledger().With("legacy", "alice", "generated");
+        ledger.Apply(new FederationRecord.ClusterImported("eu", "eu", "legacy"));
+        ledger.Do(new FederationCommand.ImportPassword("legacy", "alice", new(null, null, "eu")));
+        await using var gateway = await GatewayNode.StartAsync(_node.Options with
+        {
+            Cluster = new([new("127.0.0.1", _node.EndPoint.Port)]) { Access = new() { User = "alice", Password = "secret" } },
+            SignInListeners = [new() { Bind = new(IPAddress.Loopback, 0), Implies = new() { Only = "legacy" } }],
+            Directory = new LedgerView(ledger),
+            Execute = command =>
+            {
+                ledger.Do(command);
+                return ValueTask.FromResult(new FederationReply(FederationError.None));
+            },
+        });
+        Assert.Equal(("refused", "admitted"), (await TryAsync("wrong"), await TryAsync("secret")));
+        await Wait.UntilAsync(() => (ledger.Image.Tenants.FindUser("legacy.alice")!.Secrets.Imported!.Cluster is null) == isStored);
+        await _node.StopAsync();
+        Assert.Equal(isStored ? "admitted" : "closed", await TryAsync("secret"));
+
+        async Task<string> TryAsync(string password)
+        {
+            try
+            {
+                var access = new BrokerAccess { User = "alice", Password = password, Mechanism = mechanism };
+                var options = new FrameClientOptions { ClientId = "test", Access = access };
+                await using var client = await FrameClient.ConnectAsync("127.0.0.1", gateway.EndPoint.Port, options);
+                return "admitted";
+            }
+            catch (IOException e)
+            {
+                return Protocol.Transport.Clusters.BrokerFailure.IsDenied(e) ? "refused" : "closed";
+            }
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _node.DisposeAsync();

@@ -16,6 +16,9 @@ internal sealed class ReturningGroups
     /// <summary>How long groups wait for offsets and settings that do not arrive, once the region has the records.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long they wait for a refill that gets no records.</summary>
+    private static readonly TimeSpan StuckLimit = TimeSpan.FromMinutes(15);
+
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan AnswerLimit = 2 * SettingsReader.AnswerLimit;
@@ -25,6 +28,7 @@ internal sealed class ReturningGroups
     private readonly Func<Guid, bool> _isHeld;
     private readonly bool _hasEmptyDisk;
     private readonly Dictionary<string, Instant> _comparedSince = [];
+    private readonly Dictionary<string, (long EndSum, Instant Since)> _refills = [];
 
     // A region's offsets when a topic was first compared with it. The newest ones of a group that reads there would never be reached.
     private readonly Dictionary<(RegionId Region, string Topic), List<RegionOffset>> _wanted = [];
@@ -123,7 +127,14 @@ internal sealed class ReturningGroups
         yield return All.Calls(mirrors.Count == 0 ? [] : [links]);
         foreach (var topic in mirrors.Where(_ => links.Failure is null))
         {
-            if (links.Result.Of(topic, _machine.Region).Any(static mirror => mirror is { IsFilling: true, LagRecords: > 0 }))
+            var partitions = links.Result.Of(topic, _machine.Region);
+            var endSum = partitions.Sum(static mirror => mirror.CopyLogEnd);
+            if (!_refills.TryGetValue(topic.ClusterName, out var last) || endSum > last.EndSum)
+            {
+                _refills[topic.ClusterName] = last = (endSum, _machine.Now);
+            }
+
+            if (partitions.Any(static mirror => mirror is { IsFilling: true, LagRecords: > 0 }) && _machine.Now - last.Since < StuckLimit)
             {
                 _comparedSince[topic.ClusterName] = _machine.Now;
             }

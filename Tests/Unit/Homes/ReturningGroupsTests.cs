@@ -96,6 +96,17 @@ public sealed class ReturningGroupsTests
         Assert.False(AwaitsAfter(groups, seconds: 1));
     }
 
+    [Fact]
+    public void Groups_do_not_wait_for_ever_for_a_refill_that_is_stuck()
+    {
+        _ledger.FailOver(Us, [200, 200]);
+        _ledger.Report([], Eu);
+        (_isHeld, _offsets[Eu]) = (false, 40);
+        var groups = Start(hasEmptyDisk: true);
+        Assert.True(AwaitsAfter(groups, seconds: 14 * 60));
+        Assert.False(AwaitsAfter(groups, seconds: 2 * 60));
+    }
+
     private ReturningGroups Start(bool hasEmptyDisk) => new(_driver.Machine, _ledger.Image, id => _isHeld && id == OrdersId, hasEmptyDisk);
 
     private bool AwaitsAfter(ReturningGroups groups, int seconds)

@@ -298,7 +298,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
             return Write(header, new SaslAuthenticateResponse { ErrorMessage = null, AuthBytes = step.Token, SessionLifetimeMs = LifetimeMs(step.Identity) });
         }
 
-        await Task.Delay(services.Options.FailedSignInDelay, services.Options.Clock.Provider).ConfigureAwait(false);
+        await Task.Delay(services.Options.FailedSignInDelay, services.Options.Clock.Provider, CancellationToken.None).ConfigureAwait(false);
         if (_isOverQuota || _isClusterSilent)
         {
             // Close without an answer, so that clients connect again. After an error, most of them would give up.
@@ -323,7 +323,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
             return WriteBare(step.Token.Span);
         }
 
-        await Task.Delay(services.Options.FailedSignInDelay, services.Options.Clock.Provider).ConfigureAwait(false);
+        await Task.Delay(services.Options.FailedSignInDelay, services.Options.Clock.Provider, CancellationToken.None).ConfigureAwait(false);
         return Answer.Close;
     }
 

@@ -107,6 +107,14 @@ internal sealed class MoveBack(MoveRun run)
         yield return new All(sums.Chunk(TenantMoveLimits.MaxNotes).Select(some => Record(MoveNotes.None with { Groups = some })), AtOnce);
     }
 
+    /// <summary>The procedure that gives a borrowed topic its former settings, unless it was deleted.</summary>
+    public static IEnumerable<RegionCall> RestoreSettings(MovedTopic entry)
+    {
+        var (kafka, settings) = (new KafkaTopic(entry.Name), entry.Borrowed!.Settings.ToImmutableSortedDictionary(StringComparer.Ordinal));
+        yield return kafka.Find();
+        yield return All.One(kafka.Id == entry.SourceId || kafka.Id == entry.KafkaId ? new KafkaSettings(kafka, settings).Apply() : []);
+    }
+
     private bool IsInMove(MovedTopic old) => run.Move.Topics.GetValueOrDefault(old.Name)?.KafkaId == old.SourceId;
 
     /// <summary>Records the topics' state before the mirror changes it.</summary>
@@ -152,9 +160,8 @@ internal sealed class MoveBack(MoveRun run)
     {
         if (copy?.Id == entry.SourceId)
         {
-            var (kafka, logs, before, direct) = (new KafkaTopic(copy.Name), new TopicLogs(run.Machine, copy.Name), entry.Borrowed!, 0L);
-            yield return kafka.Find();
-            yield return All.One(new KafkaSettings(kafka, before.Settings.ToImmutableSortedDictionary(StringComparer.Ordinal)).Apply());
+            var (logs, before, direct) = (new TopicLogs(run.Machine, copy.Name), entry.Borrowed!, 0L);
+            yield return All.One(RestoreSettings(entry));
             var counts = copy.Logs.Select((log, i) => CountDirect(logs, i, before.Ends.ElementAtOrDefault(i), log.End, n => direct += n));
             yield return new All(counts, AtOnce: 1);
             entry = entry with { EndSum = copy.EndSum - direct };

@@ -259,7 +259,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     {
         var abilities = ClusterAbilities.Of(target);
         _notes.AddRange(new[] { Guarantee.EqualBytes, Guarantee.ProducerSequences }.Select(abilities.WhyNot).OfType<string>());
-        Note(target == ClusterKind.ApacheKafka, "Apache Kafka gives the topics new ids, and consumers no longer notice by leader epochs that a log was truncated");
+        Note(target == ClusterKind.ApacheKafka,
+            "Apache Kafka gives new copies new ids, and consumers no longer notice by leader epochs that a log was truncated");
         Note(source == ClusterKind.ApacheKafka, $"Apache Kafka cannot refuse clients that bypass the gateways. If they write to {From} after the switch, `fed status` reports it");
         Note(ids > 0, "a transactional producer may have to abort its first transaction after the switch, and then continues");
         var logs = machine.Image.BundlesOf(tenant.Name).Select(machine.Image.LogOf).Where(log => log.IsIn(Region)).ToList();

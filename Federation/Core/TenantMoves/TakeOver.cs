@@ -59,6 +59,9 @@ internal static class TakeOver
             yield return new All((read.Result ?? []).Where(replica => replica.Source == machine.Region.Name).Select(Promote), TopicsAtOnce);
         }
 
+        // An interrupted move back has given these the settings of a mirror.
+        var borrowed = copy.Topics.Values.Where(static entry => entry is { Borrowed: not null, IsMirror: false });
+        yield return new All(borrowed.Select(MoveBack.RestoreSettings), TopicsAtOnce);
         yield return new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, machine.Region, copy.Number));
         yield return new Log($"tenant {tenant} continues with its topics on {copy.Cluster}");
     }

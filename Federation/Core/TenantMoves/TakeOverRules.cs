@@ -58,7 +58,9 @@ internal static class TakeOverRules
             Phase = TenantMovePhase.Rejoining,
             Reason = $"the tenant has taken over what {taken.Cluster} had. Records and commits that only {from.Name} had are missing",
         };
-        var entries = (old?.Topics ?? done.Topics).SetItems(move?.Topics ?? done.Topics);
+        var left = old?.Topics ?? done.Topics;
+        var entries = left.SetItems((move?.Topics ?? done.Topics).Values
+            .ToDictionary(static entry => entry.Name, entry => entry with { Borrowed = left.GetValueOrDefault(entry.Name)?.Borrowed }));
         foreach (var entry in entries.Values)
         {
             if (image.Topics.GetValueOrDefault(entry.Name) is { } topic && topic.HomeId == entry.Id && topic.IsIn(region))

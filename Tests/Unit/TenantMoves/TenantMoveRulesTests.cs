@@ -69,6 +69,12 @@ public sealed class TenantMoveRulesTests
         Assert.Empty(stored.Move!.Topics);
         Assert.False(stored.ContinuedCopy()!.IsGivenUp);
         Assert.Equal("5", stored.ContinuedCopy()!.Topics["acme.orders"].Borrowed!.Settings["segment.ms"]);
+
+        // A take-over has to restore these settings too.
+        Assert.Null(Try(Advance(Preparing) with { Notes = Notes }));
+        var takeOver = new FederationCommand.TakeOverCopy("acme", "eu", ClusterKind.ApacheKafka);
+        var (_, taken) = FederationLedger.Simulate(_image, takeOver, default);
+        Assert.NotNull(Assert.Single(taken.MovesOf(Eu, "acme")!.OldCopies).Topics["acme.orders"].Borrowed);
         Switch();
         Assert.Equal("eu-2", Assert.Single(_image.MovesOf(Eu, "acme")!.OldCopies).Cluster);
     }

@@ -44,6 +44,9 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     // Less than the minute that `fed` waits.
     private static readonly TimeSpan GroupsLimit = TimeSpan.FromSeconds(40);
 
+    // The plan of a move or an import reads whole clusters, and then searches their logs for seconds. `fed` waits a minute.
+    private static readonly TimeSpan SurveyLimit = TimeSpan.FromSeconds(40);
+
     // If the region did not answer a request for its report less than this ago, callers do not wait for the next answer.
     private static readonly TimeSpan SilenceAge = TimeSpan.FromSeconds(5);
 
@@ -373,7 +376,8 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
 
         try
         {
-            using var stream = channel.Client.Measure(deadline: Deadline(TryLimit), cancellationToken: cancel);
+            var isSurvey = call is MeasureCall.PlanTenantMove or MeasureCall.ReadContents or MeasureCall.CheckOffsetLimits;
+            using var stream = channel.Client.Measure(deadline: Deadline(isSurvey ? SurveyLimit : TryLimit), cancellationToken: cancel);
             await GroupCallCodec.WriteAsync(stream.RequestStream, call, region.Name, cancel).ConfigureAwait(false);
             await stream.RequestStream.CompleteAsync().ConfigureAwait(false);
             var (answer, _) = await GroupCallCodec.ReadAsync<MeasureAnswer>(stream.ResponseStream, cancel).ConfigureAwait(false);

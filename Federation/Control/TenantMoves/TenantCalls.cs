@@ -27,7 +27,7 @@ internal sealed class TenantCalls : IAsyncDisposable
     private const int MaxAttempts = 100;
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
-    // Another region waits 10 s for a plan, and should learn which cluster does not answer.
+    // Another region waits for a plan, and should learn which cluster does not answer.
     private static readonly TimeSpan LookUpLimit = TimeSpan.FromSeconds(5);
 
     private readonly string _name;

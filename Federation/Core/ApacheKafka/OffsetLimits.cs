@@ -11,7 +11,7 @@ namespace Federation.Core.ApacheKafka;
 /// <param name="mayContinue">The procedure fails as soon as this is false.</param>
 internal sealed class OffsetLimits(RegionMachine machine, Func<bool> mayContinue)
 {
-    /// <summary>The time for a search for which a command waits. Another region waits 10 s for the answer.</summary>
+    /// <summary>The time for a search for which a command waits.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private const int LogsAtOnce = 8;

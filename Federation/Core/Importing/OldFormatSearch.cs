@@ -21,7 +21,7 @@ internal sealed class OldFormatSearch(RegionMachine machine)
     private const int WaitMs = 500;
     private const short FetchVersion = 12;
 
-    // Another region waits 10 s for a plan.
+    // A command waits for the plan.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
     public SortedSet<string> Found { get; } = new(StringComparer.Ordinal);

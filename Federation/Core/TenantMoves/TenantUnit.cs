@@ -207,16 +207,25 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
         }
     }
 
-    /// <summary>
-    /// Apache Kafka gets no markers, so a mirror in another region that has the beginning of a transaction would wait for its end for ever.
-    /// And the new cluster sends the offsets of a bundle's groups like all others, so they must not be ahead of their transactions.
-    /// </summary>
+    /// <summary>Whether a mirror in another region has to have all records of a home before the switch.</summary>
+    private bool IsAwaited(FederatedTopic home, RegionId mirror)
+    {
+        // Apache Kafka gets no markers, so a mirror that has the beginning of a transaction would wait for its end for ever.
+        var needsMarkers = run.IsToKafka && !home.IsOnKafka(mirror);
+
+        // Gateways answer a repeated commit themselves after the switch, without waiting for mirrors.
+        var hasRpo = RpoRules.Applies(home.Configs) && home.CutOf(mirror) is null;
+
+        // The new cluster sends the offsets of a bundle's groups like all others, so they must not be ahead of their transactions.
+        return (Ids.Count > 0 && (needsMarkers || hasRpo)) || run.Machine.Image.CutBundleOf(home) is not null;
+    }
+
     private IEnumerable<RegionCall> AwaitMirrors(ClusterTopics source)
     {
-        var image = run.Machine.Image;
-        var homes = image.TopicsOf(run.Tenant).Where(topic => (run.IsToKafka && Ids.Count > 0) || image.CutBundleOf(topic) is not null)
+        var homes = run.Machine.Image.TopicsOf(run.Tenant)
             .Where(topic => topic.Home == run.Machine.Region && source.Topics.ContainsKey(topic.ClusterName));
-        foreach (var mirrored in homes.SelectMany(static topic => topic.Mirrors.Where(region => !topic.IsOnKafka(region)).Select(region => (Region: region, Topic: topic)))
+        foreach (var mirrored in homes.SelectMany(static topic => topic.Mirrors.Select(region => (Region: region, Topic: topic)))
+            .Where(mirror => IsAwaited(mirror.Topic, mirror.Region))
             .GroupBy(static mirror => mirror.Region, static mirror => mirror.Topic).ToList())
         {
             var byId = mirrored.ToDictionary(static topic => topic.HomeId!.Value, topic => source.Topics[topic.ClusterName]);

@@ -82,11 +82,6 @@ internal sealed class Plan
             {
                 Features.Add(feature);
             }
-
-            if (HasBundleOnKafka && (Has(Feature.RpoZero) || Has(Feature.AutoFailover)))
-            {
-                Features.Remove(feature);
-            }
         }
 
         Regions = Has(Feature.AutoFailover) || focus.NeedsThreeRegions || random.Chance(0.25) ? ["eu", "us", "ap"] : ["eu", "us"];
@@ -173,7 +168,7 @@ internal sealed class Plan
 
         if (Has(Feature.Bundle))
         {
-            full = full with { HasRpoZero = full.HasRpoZero && !Has(Feature.ApacheKafka) };
+            full = full with { HasRpoZero = full.HasRpoZero && !HasBundleOnKafka };
             Topics.Add(full with { Name = "app-input", IsCompacted = false });
             Topics.Add(full with { Name = "app-output", IsCompacted = false, HasRpoZero = full.HasRpoZero && random.Chance(0.5) });
             Topics.Add(full with { Name = "app-state" });

@@ -70,7 +70,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         // A topic whose only disk is lost has to be deleted, which would end the run.
         Command.RemoveMirror => world.RegionsOf(_orders).Count > 2 ? 2 : 0,
         Command.RemoveRegion => world.RegionsOf(_orders).Count > 2 && round.RemovedRegion is null ? 3 : 0,
-        Command.ChangeFailover => world.Plan.Regions.Count > 2 && !world.Plan.HasBundleOnKafka ? 2 : 0,
+        Command.ChangeFailover => world.Plan.Regions.Count > 2 ? 2 : 0,
         Command.DeleteRecords or Command.DeleteTopic => world.Plan.Has(Feature.Deletions) ? 3 : 0,
         Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
         _ => 1,

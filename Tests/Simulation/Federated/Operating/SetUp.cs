@@ -13,7 +13,7 @@ internal sealed class SetUp(World world, Fed fed)
     /// <summary>The options for a home, and mirrors in all other regions.</summary>
     public static string PlacementOf(Plan plan, string home, bool isInBundle = false) =>
         $"--home {home} --mirror {string.Join(',', plan.Regions.Except([home]))} "
-        + $"--failover {(plan.Has(Feature.AutoFailover) && !(isInBundle && plan.Has(Feature.ApacheKafka)) ? "auto" : "manual")}";
+        + $"--failover {(plan.Has(Feature.AutoFailover) && !(isInBundle && plan.HasBundleOnKafka) ? "auto" : "manual")}";
 
     public async Task RunAsync()
     {

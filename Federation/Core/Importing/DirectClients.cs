@@ -79,7 +79,7 @@ internal sealed class DirectClients(RegionMachine machine, RegionId region, Tena
         yield return ask;
         foreach (var topic in ask.Answer.Topics.Where(static one => one.Partitions.Exists(static at => at.Offset >= 0)))
         {
-            Add("topic", topic.Name, "new records that no gateway has reported");
+            Add("topic", topic.Name, $"new records that no gateway has reported, since {Ago(sinceMs)}");
         }
     }
 

@@ -193,7 +193,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         Note(leftOut.Count > 0, $"{to} may not accept these settings of topics, which are then left out: {string.Join(", ", leftOut)}");
         var kept = topics.SelectMany(topic => DefaultsToKeep(topic, defaults.Result[0])).Select(static one => $"{one.Key}={one.Value}")
             .Distinct().ToList();
-        Note(kept.Count > 0, $"{to} has other defaults, so topics get these as their own settings: {string.Join(", ", kept)}");
+        Note(kept.Count > 0, $"{to} has other defaults, so topics get these as their own settings: {string.Join(", ", kept)}. "
+            + "Each topic keeps the values that apply to it now");
     }
 
     private IEnumerable<RegionCall> CheckFormats(ClusterTopics source)
@@ -207,13 +208,17 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
 
     private IEnumerable<RegionCall> CheckCreation()
     {
-        _newTopics = TopicCreation.Of(machine.Image, Region, tenant.Name);
+        var (had, gets) = (TryDefaults(tenant, From), TryDefaults(tenant, to));
+        yield return All.Calls([had, gets]);
+        _newTopics = TopicCreation.Of(machine.Image, Region, tenant.Name)?.WithDefaults(had.Result[0], gets.Result[0]);
         if (_newTopics is null)
         {
             TopicCreation? source = null, target = null;
             yield return All.Calls([TopicCreation.Read(From, found => source = found), TopicCreation.Read(to, found => target = found)]);
             Note(source is null, $"{From} does not show auto.create.topics.enable and num.partitions, so those of {to} will apply");
-            _newTopics = (source?.IsAutomatic, source?.Partitions) == (target?.IsAutomatic, target?.Partitions) ? null : source;
+            source = source?.WithDefaults(had.Result[0], gets.Result[0]);
+            var isSame = source?.Settings is null && (source?.IsAutomatic, source?.Partitions) == (target?.IsAutomatic, target?.Partitions);
+            _newTopics = isSame ? null : source;
         }
     }
 

@@ -19,6 +19,9 @@ public sealed record TopicCreation(string Cluster, bool IsAutomatic, int Partiti
     private const string AutomaticSetting = "auto.create.topics.enable";
     private const string PartitionsSetting = "num.partitions";
 
+    /// <summary>Those of its <see cref="HomeDefaults"/> that the tenant's later clusters do not have; null for none.</summary>
+    public IReadOnlyDictionary<string, string>? Settings { get; init; }
+
     /// <summary>What a region's gateways apply for a tenant; null if the settings of its cluster count.</summary>
     internal static TopicCreation? Of(FederationImage image, RegionId region, string tenant) =>
         image.MovesOf(region, tenant)?.NewTopics is { } kept && kept.Cluster != image.PlacementOf(region, tenant) ? kept : null;
@@ -29,7 +32,18 @@ public sealed record TopicCreation(string Cluster, bool IsAutomatic, int Partiti
 
     /// <summary>The note for the plan of a move.</summary>
     internal string Describe() => $"gateways keep {AutomaticSetting}={(IsAutomatic ? "true" : "false")} and "
-        + $"{PartitionsSetting}={Partitions} of {Cluster} for the tenant, unless you move it with --target-defaults";
+        + $"{PartitionsSetting}={Partitions} of {Cluster} for the tenant, unless you move it with --target-defaults"
+        + (Settings is null ? "" : $". Topics that clients create get {string.Join(", ", Settings.Select(TextOf))}");
+
+    /// <summary>Adds the defaults that one cluster has, and the next one does not.</summary>
+    internal TopicCreation WithDefaults(TopicTrial source, TopicTrial target)
+    {
+        var differing = source.Settings.Where(static setting => HomeDefaults.Standard.ContainsKey(setting.Key)).Except(target.Settings);
+        var all = (Settings?.AsEnumerable() ?? []).UnionBy(differing, static setting => setting.Key).ToDictionary();
+        return this with { Settings = all.Count == 0 ? null : all };
+    }
+
+    private static string TextOf(KeyValuePair<string, string> setting) => $"{setting.Key}={setting.Value}";
 
     private static IEnumerable<RegionCall> Ask(string cluster, Action<TopicCreation> result)
     {

@@ -21,6 +21,7 @@ internal sealed class CreateTopicsApi : GatewayApi<CreateTopicsRequest, CreateTo
         var refused = TakeRefused(r.Tenant.Names, request);
         refused.AddRange(TakeFederated(r, request));
         refused.AddRange(TopicPolicies.TakeRefused(r, request));
+        NewTopics.SetDefaults(r, request);
         if (request.Topics.Count > 0 && await PartitionBudget.ReadAsync(r, Controller(r)).ConfigureAwait(false) is { } budget)
         {
             refused.AddRange(TakeOverQuota(r.Tenant.Names, request, budget));

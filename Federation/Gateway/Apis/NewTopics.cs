@@ -28,6 +28,18 @@ internal static class NewTopics
         }
     }
 
+    /// <summary>Adds the former cluster's defaults where neither the client nor a policy has set a value.</summary>
+    public static void SetDefaults(GatewayRequest r, CreateTopicsRequest request)
+    {
+        foreach (var (name, value) in RulesOf(r)?.Settings?.AsEnumerable() ?? [])
+        {
+            foreach (var topic in request.Topics.Where(topic => !topic.Configs.Exists(setting => setting.Name == name)))
+            {
+                topic.Configs.Add(new() { Name = name, Value = value });
+            }
+        }
+    }
+
     /// <summary>Creates the topics that the cluster's answer lacks. As in Kafka, the client finds them when it asks again.</summary>
     public static async ValueTask CreateAsync(GatewayRequest r, UpstreamBroker? controller, MetadataResponse answer, int partitions)
     {
@@ -38,6 +50,7 @@ internal static class NewTopics
             request.Topics.Add(new() { Name = topic.Name!, NumPartitions = partitions, ReplicationFactor = -1 });
         }
 
+        SetDefaults(r, request);
         if (controller is not null && request.Topics.Count > 0)
         {
             (await r.AskFirstAsync<CreateTopicsResponse>(controller, request, CreateVersion).ConfigureAwait(false))?.Dispose();

@@ -69,7 +69,9 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
     public async Task After_a_move_topics_are_created_as_on_the_former_cluster(string tenant, bool isAutomatic)
     {
         var config = await regions.NewTenantAsync(tenant, "eu");
-        var options = new TenantMoveOptions(0, 60_000, 0) { NewTopics = new("eu", isAutomatic, Partitions: 4) };
+        static TopicTrial Keeping(string time) => new("", default, null, 1, new Dictionary<string, string> { ["retention.ms"] = time });
+        var former = new TopicCreation("eu", isAutomatic, Partitions: 4).WithDefaults(Keeping("-1"), Keeping("604800000"));
+        var options = new TenantMoveOptions(0, 60_000, 0) { NewTopics = former };
         const ClusterKind Ours = ClusterKind.Federation;
         await regions.ExecuteAsync(new FederationCommand.BeginTenantMove(tenant, "eu-2", Ours, Ours, options));
         await Wait.UntilAsync(async () =>
@@ -81,6 +83,8 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
         _ = await Task.Run(() => PartitionsOf("used"));
         await admin.CreateTopicsAsync([new() { Name = "created" }]);
         Assert.Equal((4, isAutomatic ? 4 : 0), await Task.Run(() => (PartitionsOf("created"), PartitionsOf("used"))));
+        var described = await admin.DescribeConfigsAsync([new() { Type = ResourceType.Topic, Name = isAutomatic ? "used" : "created" }]);
+        Assert.Equal("-1", described[0].Entries["retention.ms"].Value);
     }
 
     [Fact]

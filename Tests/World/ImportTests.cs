@@ -50,6 +50,9 @@ public sealed partial class ImportTests : IAsyncDisposable
         Assert.Equal(0, (await ImportAsync("--dry-run", "--exclude", "pay*")).ExitCode);
         await admin.DeleteAclsAsync([denial.ToFilter()]);
 
+        using var running = Consumer(Direct("billing"));
+        running.Commit(await ReadAsync(running, 0));
+
         // So the group's offset reaches the mirror by OffsetFetch.
         await admin.CreateAclsAsync(
             [Binding("federation", ResourceType.Topic, "__consumer_offsets", AclOperation.Read, AclPermissionType.Deny)]);
@@ -57,8 +60,6 @@ public sealed partial class ImportTests : IAsyncDisposable
             async () => (await ImportAsync("--dry-run")).Errors.Contains("__consumer_offsets", StringComparison.Ordinal),
             () => "the missing right is not reported");
 
-        using var running = Consumer(Direct("billing"));
-        running.Commit(await ReadAsync(running, 0));
         var (member, before) = (running.MemberId, await DescribeAsync(admin, kafka));
         var imported = await ImportAsync("--super-user", "User:admin");
         TestContext.Current.TestOutputHelper?.WriteLine($"{imported}");

@@ -21,8 +21,8 @@ internal static class CoordinatorCalls
 
     /// <summary>Whether <see cref="LookUpAsync"/> would find out nothing new about a key.</summary>
     public static bool Knows(GatewayRequest r, bool isTransaction, string? key) =>
-        string.IsNullOrEmpty(key) || ClusterOf(r, key) is not { } cluster
-        || ((cluster == r.Cluster || cluster.Apis is not null) && (cluster.Routes.IsSingle || cluster.Coordinators.TryFind(isTransaction, key, out _)));
+        string.IsNullOrEmpty(key) || ClusterOf(r, key) is not { } cluster || IsFixed(r, key)
+        || ((cluster == r.Cluster || cluster.Apis is not null) && cluster.Coordinators.TryFind(isTransaction, key, out _));
 
     /// <summary>Whether a key's cluster is this region's and has one broker, so that there is no other coordinator to find.</summary>
     public static bool IsFixed(GatewayRequest r, string key) => r.Cluster.Routes.IsSingle && ClusterOf(r, key) == r.Cluster;
@@ -35,7 +35,8 @@ internal static class CoordinatorCalls
     {
         foreach (var part in keys.GroupBy(key => ClusterOf(r, key)))
         {
-            if (await BundleRoutes.ReachAsync(r, part.Key).ConfigureAwait(false) is not { } broker || part.Key!.Routes.IsSingle)
+            // Ask also the only broker of another region. Apache Kafka starts its coordinators at the first such request.
+            if (await BundleRoutes.ReachAsync(r, part.Key).ConfigureAwait(false) is not { } broker || IsFixed(r, part.First()))
             {
                 continue;
             }
@@ -46,7 +47,7 @@ internal static class CoordinatorCalls
                 using var reply = await r.AskFirstAsync<FindCoordinatorResponse>(broker, question, FindCoordinatorVersion).ConfigureAwait(false);
                 foreach (var coordinator in reply?.Message.Coordinators.Where(static c => c.ErrorCode == 0) ?? [])
                 {
-                    part.Key.Coordinators.Learn(isTransaction, coordinator.Key, coordinator.NodeId);
+                    part.Key!.Coordinators.Learn(isTransaction, coordinator.Key, coordinator.NodeId);
                 }
             }
             catch (IOException)

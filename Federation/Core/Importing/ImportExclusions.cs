@@ -1,3 +1,4 @@
+using Federation.Core.Homes;
 using Kernel.Ids;
 
 namespace Federation.Core.Importing;
@@ -5,7 +6,7 @@ namespace Federation.Core.Importing;
 /// <summary>Compares what an operator excludes from an import with what the cluster has. Pure.</summary>
 internal static class ImportExclusions
 {
-    /// <summary>Why the import would not exclude what the list says; null if it would.</summary>
+    /// <summary>Why the import would not exclude what the list says, or has to exclude more; otherwise null.</summary>
     public static string? WhyRefused(string tenant, string? list, ClusterContents contents)
     {
         if (contents.Excluded != list)
@@ -21,7 +22,7 @@ internal static class ImportExclusions
 
         return NamesIn(contents).Where(one => Matches(one.Name, one.IsTopic))
             .Select(static one => $"--exclude cannot tell {one.Name} from the tenant's own names. Choose another name for the tenant")
-            .FirstOrDefault();
+            .FirstOrDefault() ?? WhyIdsRepeat(tenant, excluded, contents);
     }
 
     /// <summary>Lists what is excluded, and the patterns that may be misspelled.</summary>
@@ -38,6 +39,16 @@ internal static class ImportExclusions
             }
         }
     }
+
+    /// <summary>The records of an earlier tenant have ids that only its registry's log knows. A new log would assign them again.</summary>
+    private static string? WhyIdsRepeat(string tenant, ExcludedNames excluded, ClusterContents contents) => (
+        from topic in contents.Topics
+        let name = QualifiedName.Parse(topic.Name)
+        where name.Name == FederatedTopic.SchemaLogName && TenantId.IsLegal(name.Tenant) && name.Tenant != tenant
+        where name.Tenant != TenantId.Development.Name && !excluded.Contains(topic.Name, isTopic: true)
+        select $"{topic.Name} has the schemas of an earlier tenant, and tenant {tenant} would give their ids to other schemas. Import "
+            + $"the cluster as {name.Tenant}. If no record needs them, or _schemas has them too, add --exclude {topic.Name}")
+        .FirstOrDefault();
 
     private static IEnumerable<(string Name, bool IsTopic)> NamesIn(ClusterContents contents) =>
         contents.Topics.Select(static topic => (topic.Name, true)).Concat(contents.Groups.Select(static group => (group.Name, false)));

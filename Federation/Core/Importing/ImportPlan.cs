@@ -70,6 +70,10 @@ public sealed record ImportPlan(
                     + $"It creates the topic {tenant}._schemas on the cluster for that.",
                     "Keep that registry connected to the cluster. Point consumers at the tenant's registry before producers.");
             }
+            else if (topic.Name == QualifiedName.Of(tenant, FederatedTopic.SchemaLogName))
+            {
+                notes.Add(subject, "The tenant's registry continues with these schemas from its earlier import.", "Keep this topic.");
+            }
             else if (topic.IsReserved)
             {
                 notes.Add(subject, Reserved, Rename);

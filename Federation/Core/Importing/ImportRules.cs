@@ -96,6 +96,14 @@ public static class ImportRules
                         : $"`fed cluster remove {cluster.Name}`, which changes nothing on that cluster");
         }
 
+        var kept = OwnedBy(image, tenant.Name).Where(owned => image.PlacementOf(owned.Region, tenant.Name) == owned.Name);
+        var lost = image.TopicsOf(tenant).Where(topic => !kept.Any(owned => topic.IsIn(owned.Region)));
+        if (lost.FirstOrDefault(static topic => !topic.IsCommitLog && !topic.IsSchemaLog) is { } elsewhere)
+        {
+            return $"cluster {cluster.Name} does not have topic {elsewhere.Name}, so its records would be lost. First give it a mirror "
+                + $"in {region} and move it there, or run `fed topic delete {elsewhere.Name} --tenant {tenant}`";
+        }
+
         var mirrored = image.TopicsOf(tenant)
             .FirstOrDefault(topic => topic.Mirrors.Contains(region) || (topic.Home == region && topic.IsPromoting));
         return mirrored is null ? null

@@ -29,6 +29,16 @@ public sealed class ExcludedNamesTests
     public void Patterns_are_checked(string text, bool isValid) =>
         Assert.Equal(isValid, new ExcludedNames(ExcludedNames.ListOf([text])).WhyInvalid() is null);
 
+    [Theory]
+    [InlineData("second", null, true)]
+    [InlineData("second", "legacy._schemas", false)]
+    [InlineData("legacy", null, false)]
+    public void The_schema_ids_of_an_earlier_import_are_not_assigned_again(string tenant, string? excluded, bool isRefused)
+    {
+        var contents = new ClusterContents(1) { Topics = [new("_schemas", 1), new("legacy._schemas", 1)], Excluded = excluded };
+        Assert.Equal(isRefused, ImportExclusions.WhyRefused(tenant, excluded, contents) is not null);
+    }
+
     [Fact]
     public void An_import_is_refused_if_a_name_would_only_seem_excluded()
     {

@@ -32,6 +32,14 @@ public sealed class ImportRulesTests
     }
 
     [Fact]
+    public void A_cluster_is_not_released_while_it_lacks_a_topic()
+    {
+        _ledger.Do(Import);
+        _ledger.Do(new CreateTopic("legacy", "orders", 1, "us", [], new Dictionary<string, string>()));
+        Refused(new DeleteTenant("legacy", WithTopics: true), "its records would be lost");
+    }
+
+    [Fact]
     public void A_cluster_is_not_released_while_it_has_a_mirror()
     {
         _ledger.Do(Import);

@@ -61,14 +61,14 @@ public sealed class BundleUpkeep
         string? logged = null;
         while (_machine.Image.Topics.GetValueOrDefault(name) is { } log && log.HomeId == id && log.IsIn(_machine.Region) && _machine.Image.BundleOf(log) is { } bundle)
         {
-            List<IEnumerable<RegionCall>> work = log.IsOnKafka(_machine.Region) ? [] : [log.HasCut() ? Hold(bundle, log) : Release(bundle)];
+            List<IEnumerable<RegionCall>> work = [log.HasCut() ? Hold(bundle, log) : Release(bundle)];
             if (CheckpointWriter.MayAppend(_machine, log))
             {
                 writer = writer?.HomeSince == log.HomeSince ? writer : new(_machine, log.HomeSince);
                 work.Add(log.IsRebuilt ? Empty(log) : writer.Run(bundle));
             }
 
-            var round = new All(work) { MayFail = true };
+            var round = All.One(OnOurBrokers(work)) with { MayFail = true };
             yield return round;
             if (round.Failure is { } failure && failure.Message != logged)
             {
@@ -80,6 +80,14 @@ public sealed class BundleUpkeep
         }
 
         _running.Remove(id);
+    }
+
+    /// <summary>The ledger learns later that a new commit log is on Apache Kafka, which logs an error for each private request.</summary>
+    private static IEnumerable<RegionCall> OnOurBrokers(List<IEnumerable<RegionCall>> work)
+    {
+        var kind = new ReadKind();
+        yield return kind;
+        yield return new All(kind.Result == ClusterKind.ApacheKafka ? [] : work);
     }
 
     /// <summary>No failover reads this commit log any more, but the brokers still append to it.</summary>

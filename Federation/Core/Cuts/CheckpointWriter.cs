@@ -31,7 +31,7 @@ internal sealed class CheckpointWriter(RegionMachine machine, long homeSince)
     /// <summary>Whether the machine's cluster is the home of a commit log, and no move needs its end offset to be final.</summary>
     public static bool MayAppend(RegionMachine machine, FederatedTopic log) =>
         machine.Image.Topics.GetValueOrDefault(log.ClusterName) is { Move: null } now && now.Home == machine.Region
-        && !now.IsOnKafka(machine.Region) && machine.Image.MoveOf(machine.Region, log.Tenant.Name)?.IsDraining() != true;
+        && machine.Image.MoveOf(machine.Region, log.Tenant.Name)?.IsDraining() != true;
 
     /// <summary>One round.</summary>
     public IEnumerable<RegionCall> Run(FederatedBundle bundle)

@@ -66,6 +66,7 @@ public sealed class KafkaAloneTests : IAsyncDisposable
         await UntilAsync(() => Committed(eu, "billing") == 3);
         Assert.Equal(Offset.Unset, Committed(eu, "others"));
         await ShellAsync("again fed topic move orders --tenant legacy --to eu");
+        await ShellAsync("again fed topic move _schemas --tenant demo --to us; again fed topic move _schemas --tenant demo --to eu");
 
         string[][] before = [TopicsOf(eu), TopicsOf(us)];
         await ShellAsync("fed tenant delete legacy --yes; ! fed tenant create acme");

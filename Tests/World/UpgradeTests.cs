@@ -142,8 +142,9 @@ public sealed class UpgradeTests
         // Without us, the homes stay fenced, and the commands end before the moves.
         await federation["us"].KillAsync();
         await WriteAsync(offset: 0);
-        await Task.WhenAll(((string[])["topic move orders", "bundle move app"]).Select(move =>
-            Assert.ThrowsAnyAsync<Exception>(() => FedAsync($"{move} --to us --accept-wait"))));
+        var begun = await Task.WhenAll(((string[])["topic move orders", "bundle move app"]).Select(move => Run.AsyncToEnd(
+            "dotnet", [Run.Fed, .. $"{move} --to us --accept-wait --url {federation.Url("eu")}".Split(' ')], Wait.Limit, null, null)));
+        Assert.All(begun, static move => Assert.Contains("draining", move.Output, StringComparison.Ordinal));
         await FedAsync($"tenant move {tenant.Name} --to-cluster eu-b --watch 15s --max-pause 60s --no-wait");
         await UntilAsync("tenant moves", "holding");
 

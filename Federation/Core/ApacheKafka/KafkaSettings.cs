@@ -102,7 +102,10 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
         var defaults = HomeDefaults.In(known).SetItems(linked).RemoveRange(own.Keys);
         if (acceptsWrites && !defaults.IsEmpty)
         {
-            var name = QualifiedName.Of(QualifiedName.Parse(kafka.Name).Tenant, "__federation_move");
+            // An imported default cluster keeps the schema logs of other tenants, and takes no further names of theirs.
+            const string TrialName = "__federation_move";
+            var (tenant, topic) = QualifiedName.Parse(kafka.Name);
+            var name = topic == Homes.FederatedTopic.SchemaLogName ? TrialName : QualifiedName.Of(tenant, TrialName);
             var request = new CreateTopicsRequest { TimeoutMs = KafkaTopic.TimeoutMs, ValidateOnly = true };
             request.Topics.Add(new() { Name = name, NumPartitions = 1, ReplicationFactor = -1 });
             var trial = new KafkaCall<CreateTopicsRequest, CreateTopicsResponse>(null, request, CreateVersion);

@@ -86,6 +86,9 @@ public static class ClusterRules
             {
                 Owner = imported.Tenant, State = ClusterState.Active, IsForMirrors = imported.IsForMirrors, Excluded = imported.Excluded,
                 Foreign = imported.Foreign is { } foreign ? foreign with { Version = image.Version } : null,
+
+                // A region with one cluster has not noted its kind, but only this one can be imported.
+                Kind = cluster.IsDefault ? ClusterKind.ApacheKafka : cluster.Kind,
             }),
             FederationRecord.ClusterReleased => With(
                 TenantMoves.TenantMoveRules.Without(image, cluster.Name),

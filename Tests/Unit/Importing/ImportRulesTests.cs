@@ -97,10 +97,12 @@ public sealed class ImportRulesTests
         _ledger.Do(Import with { Tenant = "other" });
     }
 
-    [Fact]
-    public void An_imported_cluster_of_Apache_Kafka_gets_bundles()
+    [Theory]
+    [InlineData("old")]
+    [InlineData("us")]
+    public void An_imported_cluster_of_Apache_Kafka_gets_bundles(string cluster)
     {
-        _ledger.Do(Import);
+        _ledger.Do(Import with { Cluster = cluster });
         _ledger.Do(new CreateBundle("legacy", "billing", "billing-", [], "eu", ["us"]));
         Assert.Single(Image.Bundles);
     }

@@ -42,6 +42,11 @@ internal sealed class StoredFederation(FederationProcess federation)
         using var issued = JsonDocument.Parse(await FedAsync("credential create app --tenant acme -o json"));
         var user = $"{issued.RootElement.GetProperty("username").GetString()} {issued.RootElement.GetProperty("password").GetString()}";
         Write(FederationContents.SignedIn(federation, "eu", user), "invoices");
+        var passwords = Path.Combine(federation.DataFolder, "passwords.txt");
+        await File.WriteAllTextAsync(passwords, "app=imported-password\n");
+        await FedAsync($"credential import --tenant acme --file {passwords}");
+        File.Delete(passwords);
+        await FedAsync("bundle create billing --tenant acme --prefix billing- --topic invoices --home eu --mirror us");
         await FedAsync("tenant move acme --to-cluster eu-2");
         Write(FederationContents.SignedIn(federation, "us", user), "invoices");
         await FedAsync("cluster drain us-2");

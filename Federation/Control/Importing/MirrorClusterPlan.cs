@@ -23,7 +23,8 @@ internal sealed class MirrorClusterPlan
         if (cluster.Owner is null && taken is not null)
         {
             throw RefusedException.Conflict(
-                $"cluster {cluster.Name} has the topic or group {taken}. A mirror cluster must have none that begins with {prefix}");
+                $"cluster {cluster.Name} has the topic or group {taken}. A mirror cluster must have none that begins with {prefix} "
+                + $"If it is a mirror from an earlier import, delete it on {cluster.Name}: it is then copied again");
         }
 
         Command = new(cluster.Name, tenant, cluster.Foreign ?? present);

@@ -1,4 +1,5 @@
 using Federation.Core.ApacheKafka;
+using Federation.Core.Bundles;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
@@ -41,7 +42,7 @@ internal sealed class GroupCopies(MoveRun run)
     public IEnumerable<RegionCall> AwaitMirror(IReadOnlyList<GroupSample> source, Action<IReadOnlyList<GroupSample>> result)
     {
         // Apache Kafka gets no start offsets from a mirror.
-        bool IsAwaited(GroupSample group, TopicPartition partition) => IsMirrored(partition) && run.Move.Topics.ContainsKey(partition.Topic)
+        bool IsAwaited(GroupSample group, TopicPartition partition) => IsMirrored(partition) && IsCopied(group, partition)
             && !(group.Type == GroupType.Share && run.IsToKafka);
 
         var isDue = source.Any(group => group.Offsets.Keys.Any(partition => IsAwaited(group, partition)));
@@ -67,7 +68,8 @@ internal sealed class GroupCopies(MoveRun run)
         foreach (var name in wanted.Keys.Union(present.Keys))
         {
             var (group, copy) = (wanted.GetValueOrDefault(name), present.GetValueOrDefault(name));
-            var (offsets, isShare) = (group?.Offsets.Where(offset => topics.ContainsKey(offset.Key.Topic)).ToDictionary() ?? [], group?.Type == GroupType.Share);
+            var offsets = group?.Offsets.Where(offset => IsCopied(group, offset.Key)).ToDictionary() ?? [];
+            var isShare = group?.Type == GroupType.Share;
 
             // A group with offsets for other topics is not the move's.
             var isOutdated = copy is not null && copy.Offsets.Keys.All(partition => topics.ContainsKey(partition.Topic))
@@ -114,6 +116,18 @@ internal sealed class GroupCopies(MoveRun run)
         var read = new ReadGroups(run.Tenant) { Cluster = run.To };
         yield return read;
         yield return CopyOffsets([], [.. read.Result.Where(static group => group.Members.Count == 0)]);
+    }
+
+    /// <summary>
+    /// Outside a bundle's home, its groups have outdated offsets, which only this cluster knows not to send to other regions. The target
+    /// gets the present ones from the link and the commit log.
+    /// </summary>
+    private bool IsCopied(GroupSample group, TopicPartition partition)
+    {
+        var image = run.Machine.Image;
+        var runsElsewhere = image.BundleOfId(run.Tenant.Name, QualifiedName.Parse(group.Name).Name) is { } bundle
+            && image.LogOf(bundle).Home != run.Machine.Region;
+        return run.Move.Topics.ContainsKey(partition.Topic) && !(runsElsewhere && IsMirrored(partition));
     }
 
     private bool IsMirrored(TopicPartition partition) =>

@@ -67,6 +67,9 @@ public sealed record MirrorOptions
     /// <summary>Copies of these options share them.</summary>
     internal Groups.OffsetProblems OffsetProblems { get; } = new();
 
+    /// <inheritdoc cref="OffsetProblems"/>
+    internal Groups.RecentImports RecentImports { get; } = new();
+
     /// <summary>Windows, intervals and back-offs.</summary>
     public MirrorSettings Settings { get; init; } = new();
 

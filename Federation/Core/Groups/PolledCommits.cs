@@ -42,6 +42,17 @@ internal sealed class PolledCommits
         }
     }
 
+    /// <summary>Takes a commit that was imported before the last poll. A client's commit in that poll has replaced it.</summary>
+    public void PutAfter(GroupCommit imported)
+    {
+        var key = (imported.Group, imported.Topic, imported.Partition);
+        var timeMs = Math.Min(imported.Order.LatestMs, long.MaxValue / 2) + 1;
+        if (_entries.TryGetValue(key, out var own) && own.Poll == _polls && !own.Commit.IsImported && own.Commit.CommittedMs < timeMs)
+        {
+            _entries[key] = own with { Commit = own.Commit with { CommittedMs = timeMs }, LatestMs = Math.Max(own.LatestMs, timeMs) };
+        }
+    }
+
     /// <summary>Whether another region's commit must not replace what a client has committed here, although its offset is higher.</summary>
     /// <param name="isHome">Whether this cluster is the topic's home.</param>
     public bool IsOutdated(GroupCommit other, bool isHome)

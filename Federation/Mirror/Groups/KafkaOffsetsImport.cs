@@ -194,6 +194,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             commits.ForEach(error == ErrorCode.None ? _stored.Note : static _ => { });
         }
 
+        _options.RecentImports.Add(error == ErrorCode.None && IsPolling ? commits : [], _options.Clock.WallMs);
         return error;
 
         async Task<ErrorCode> SendAsync()

@@ -18,6 +18,7 @@ internal sealed class OffsetsPoll(ClusterClient client, MirrorOptions options, P
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private Instant _dueAt;
+    private long _polledMs = options.Clock.WallMs;
 
     public PolledCommits Commits => commits;
 
@@ -44,9 +45,12 @@ internal sealed class OffsetsPoll(ClusterClient client, MirrorOptions options, P
 
         try
         {
+            var imported = options.RecentImports.Since(_polledMs);
             Brokers = (await client.WithAnyBrokerAsync(() => client.LayoutAsync([], cancel)).ConfigureAwait(false)).Brokers;
             var offsets = await Task.WhenAll(Brokers.Select(broker => ReadAsync(broker, cancel))).ConfigureAwait(false);
             commits.Observe(offsets.SelectMany(static some => some), beganMs, options.Clock.WallMs);
+            imported.ForEach(commits.PutAfter);
+            _polledMs = beganMs;
         }
         catch (IOException e)
         {

@@ -20,6 +20,15 @@ public sealed class PolledCommitsTests
     }
 
     [Fact]
+    public void A_commit_replaces_an_imported_one_that_no_poll_has_seen()
+    {
+        Poll(At(1), 1000);
+        Poll(At(2), 2000);
+        _polled.PutAfter(At(3, 1500));
+        Assert.True(Assert.Single(_polled.ToSend).Order.IsAfter(At(3, 1500).Order));
+    }
+
+    [Fact]
     public void A_group_that_was_missing_for_a_while_has_no_new_commit()
     {
         var first = Poll(At(10), 1000);

@@ -38,10 +38,15 @@ public sealed record TopicCreation(string Cluster, bool IsAutomatic, int Partiti
     /// <summary>Adds the defaults that one cluster has, and the next one does not.</summary>
     internal TopicCreation WithDefaults(TopicTrial source, TopicTrial target)
     {
-        var differing = source.Settings.Where(static setting => HomeDefaults.Standard.ContainsKey(setting.Key)).Except(target.Settings);
+        var differing = DefaultsIn(source).Except(DefaultsIn(target));
         var all = (Settings?.AsEnumerable() ?? []).UnionBy(differing, static setting => setting.Key).ToDictionary();
         return this with { Settings = all.Count == 0 ? null : all };
     }
+
+    /// <summary>With log.retention.hours=-1, Apache Kafka answers with -3600000 milliseconds, which no cluster accepts.</summary>
+    private static IEnumerable<KeyValuePair<string, string>> DefaultsIn(TopicTrial trial) => trial.Settings
+        .Where(static setting => HomeDefaults.Standard.ContainsKey(setting.Key))
+        .Select(static setting => setting is ("retention.ms", ['-', ..]) ? new(setting.Key, "-1") : setting);
 
     private static string TextOf(KeyValuePair<string, string> setting) => $"{setting.Key}={setting.Value}";
 

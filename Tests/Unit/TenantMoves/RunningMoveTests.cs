@@ -70,7 +70,7 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
     {
         var config = await regions.NewTenantAsync(tenant, "eu");
         static TopicTrial Keeping(string time) => new("", default, null, 1, new Dictionary<string, string> { ["retention.ms"] = time });
-        var former = new TopicCreation("eu", isAutomatic, Partitions: 4).WithDefaults(Keeping("-1"), Keeping("604800000"));
+        var former = new TopicCreation("eu", isAutomatic, Partitions: 4).WithDefaults(Keeping("-3600000"), Keeping("604800000"));
         var options = new TenantMoveOptions(0, 60_000, 0) { NewTopics = former };
         const ClusterKind Ours = ClusterKind.Federation;
         await regions.ExecuteAsync(new FederationCommand.BeginTenantMove(tenant, "eu-2", Ours, Ours, options));

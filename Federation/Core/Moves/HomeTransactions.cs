@@ -48,7 +48,7 @@ internal sealed class HomeTransactions(RegionMachine machine, TransactionReader 
 
     private static AwaitedTransaction Awaited(OpenTransaction open) => new(QualifiedName.Parse(open.Id).Name, MayWrite: true, open.Abort());
 
-    /// <summary>The topic that stands for a member in commands.</summary>
+    /// <summary>The commit log of the topic's bundle, or else the topic itself.</summary>
     private (string Tenant, string Name) UnitOf(FederatedTopic member) =>
         (member.Tenant.Name, machine.Image.BundleOf(member)?.LogName ?? member.Name);
 }

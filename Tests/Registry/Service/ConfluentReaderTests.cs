@@ -39,7 +39,8 @@ public class ConfluentReaderTests
         [
             new SchemaRecord("s", 1, schema), new ConfigRecord("s", RegistryConfig.Empty), new ModeRecord("s", RegistryMode.ReadOnly),
             new DeleteSubjectRecord("s", 1), new ClearSubjectRecord("s"), new ContextRecord(".c", true), new HighestIdRecord(".", 7), new FailoverRecord(".", 3),
-            new ExporterRecord("x", Linked), new ExporterProgressRecord("x", new ExporterProgress("x", 1, 2, 3)), new ImportMarkRecord("x", 4),
+            new ExporterRecord("x", Linked), new ExporterProgressRecord("x", new ExporterProgress("x", 1, 2, 3)),
+            new ImportMarkRecord("x", 4),
         ];
         Assert.Equal(
             typeof(RegistryRecord).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(RegistryRecord))).Select(type => type.Name).Order(),

@@ -444,7 +444,7 @@ public sealed class SignInTests : IAsyncDisposable
         Assert.Equal("t", (await Door.CallAsync<MetadataResponse>(client, 12, request)).Topics[0].Name);
     }
 
-    /// <summary>Another gateway stands for the imported cluster.</summary>
+    /// <summary>A second gateway checks the passwords in place of the imported cluster.</summary>
     [Theory]
     [InlineData(BrokerAccess.Plain, true)]
     [InlineData(BrokerAccess.ScramSha256, false)]

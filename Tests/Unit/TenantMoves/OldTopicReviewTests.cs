@@ -9,7 +9,7 @@ using Tests.Unit.KafkaReplicas;
 
 namespace Tests.Unit.TenantMoves;
 
-/// <summary>The old topic on eu-2 has the records 1, 2 and 3. A record's key is its value modulo 7, and 0 stands for a gap.</summary>
+/// <summary>The old topic on eu-2 has the records 1, 2 and 3. A record's key is its value modulo 7, and 0 means a gap.</summary>
 public sealed class OldTopicReviewTests
 {
     private const string Topic = "demo.local";

@@ -183,6 +183,11 @@ public sealed class FederationHost : IAsyncDisposable
             Demo = _options.IsDemo ? new(_regions) : null,
         };
         GuardWrites(context);
+        if (ledger.Ledger is not LedgerFollower)
+        {
+            _parts.Add(Control.Clients.ClientControl.Start(ledger.Ledger, context.Control, loggers.CreateLogger("clients")));
+        }
+
         if (_options.Witness is not null)
         {
             // The leader of the quorum gives the topics of a lost region another home, and this node may be the leader.

@@ -17,6 +17,7 @@ namespace Federation.Control.Groups;
 [JsonDerivedType(typeof(SetOffsets), "setOffsets")]
 [JsonDerivedType(typeof(Advance), "advance")]
 [JsonDerivedType(typeof(Delete), "delete")]
+[JsonDerivedType(typeof(RemoveMembers), "removeMembers")]
 public abstract record GroupCall
 {
     private GroupCall()
@@ -45,6 +46,9 @@ public abstract record GroupCall
     /// <param name="From">Refuse if the group's first unread offset is lower than this.</param>
     /// <param name="LedgerVersion">The version with which gateways hold the group.</param>
     public sealed record Advance(string Group, long From, PartitionOffset To, long LedgerVersion) : GroupCall;
+
+    /// <summary>Removes the members that a group has now.</summary>
+    public sealed record RemoveMembers(string Group) : GroupCall;
 
     /// <summary>Deletes a group without members, if the region has it.</summary>
     /// <param name="LedgerVersion">The version with which the region imports none of its earlier commits.</param>

@@ -47,6 +47,9 @@ internal sealed class GroupSteps(Func<ClusterClient> open, ReportedVersions vers
                         return answer;
                     case GroupCall.Advance advance:
                         return answer with { Offset = await AdvanceAsync(calls, advance, cancel).ConfigureAwait(false) };
+                    case GroupCall.RemoveMembers remove:
+                        await ChangeAsync(calls, remove.Group, group => RemoveMembersAsync(group, cancel), cancel).ConfigureAwait(false);
+                        return answer;
                     case GroupCall.Delete delete:
                         await DeleteAsync(calls, delete, cancel).ConfigureAwait(false);
                         return answer;
@@ -73,6 +76,13 @@ internal sealed class GroupSteps(Func<ClusterClient> open, ReportedVersions vers
             .. logs.Partitions.OrderBy(static partition => partition.Topic, StringComparer.Ordinal).ThenBy(static partition => partition.Partition).Select(partition => new PartitionLog(
                 partition, atTime?.ContainsKey(partition) == false ? null : bounds.GetValueOrDefault(partition), atTime?.GetValueOrDefault(partition, -1) ?? -1)),
         ];
+    }
+
+    private static async Task<ErrorCode> RemoveMembersAsync(GroupCoordinatorCalls coordinator, CancellationToken cancel)
+    {
+        var (groups, unreadable) = await coordinator.ReadAsync(cancel).ConfigureAwait(false);
+        await coordinator.RemoveAsync([.. groups.SelectMany(static group => group.Members)], cancel).ConfigureAwait(false);
+        return unreadable.Values.FirstOrDefault();
     }
 
     private async Task DeleteAsync(ClusterClient calls, GroupCall.Delete delete, CancellationToken cancel)

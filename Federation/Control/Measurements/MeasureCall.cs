@@ -29,6 +29,7 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(WriteSheets), "writeSheets")]
 [JsonDerivedType(typeof(ReadClusters), "readClusters")]
 [JsonDerivedType(typeof(CheckCluster), "checkCluster")]
+[JsonDerivedType(typeof(ReadTenant), "readTenant")]
 [JsonDerivedType(typeof(ReadContents), "readContents")]
 [JsonDerivedType(typeof(ReadPassedClients), "readPassedClients")]
 [JsonDerivedType(typeof(FindDirectClients), "findDirectClients")]
@@ -85,6 +86,9 @@ public abstract record MeasureCall
     /// <param name="Name">Null for all of them.</param>
     /// <param name="IsPing">Only find out whether the named cluster answers, which is cheap for a large one too.</param>
     public sealed record ReadClusters(string? Name, bool IsPing = false) : OfClusters;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Tenant"/> instead.</summary>
+    public sealed record ReadTenant(string Tenant) : OfClusters;
 
     /// <summary>Checks a cluster that is to be added. Its credentials are encrypted, as in the ledger.</summary>
     public sealed record CheckCluster(FederatedCluster Cluster) : OfClusters;
@@ -148,6 +152,8 @@ public sealed record MeasureAnswer
     public IReadOnlyList<BrokerResource> Brokers { get; init; } = [];
 
     public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
+
+    public Core.Clients.TenantFacts? Tenant { get; init; }
 
     public Core.Importing.ClusterContents? Contents { get; init; }
 

@@ -4,6 +4,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Measurements;
 using Federation.Control.Regions;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Regions;
@@ -92,6 +93,10 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
             (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadSettings(read.Topics), cancel).ConfigureAwait(false)).Settings,
         ReadGroupOffsets read =>
             GroupResources.OffsetsOf(await Mirrors.ReadGroupsAsync(read.Region, read.Tenant, cancel).ConfigureAwait(false)),
+        ReadTenantFacts read =>
+            (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadTenant(read.Tenant), cancel).ConfigureAwait(false)).Tenant,
+        RemoveMembers remove =>
+            await Peer(remove.Region).CallGroupsAsync(new GroupCall.RemoveMembers(remove.Group), cancel).ConfigureAwait(false),
         RegionCall.Log log => Write(log),
         _ => await Cluster.CarryOutAsync(call, cancel).ConfigureAwait(false),
     };

@@ -47,7 +47,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.ClusterLostData or FederationRecord.ForkMissing => Repairs,
         FederationRecord.OfRemoval or FederationRecord.TenantCreated { CreatedMs: > 0 } => Removals,
         FederationRecord.LinkProcessesChanged or FederationRecord.LinkLimitSet => SeveralClusters,
-        FederationRecord.PasswordImported => Guarantees,
+        FederationRecord.PasswordImported or FederationRecord.ClientsRouted => Guarantees,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
         FederationRecord.ClusterAdded added when Core.Clusters.ClusterCredentials.HasTokens(added.Credentials) => Guarantees,

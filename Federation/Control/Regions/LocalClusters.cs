@@ -100,6 +100,7 @@ internal sealed class LocalClusters : IAsyncDisposable
             GroupCall.StoreDeadLetters store => store.Partition.Topic,
             GroupCall.SetOffsets set => set.Group,
             GroupCall.Advance advance => advance.Group,
+            GroupCall.RemoveMembers remove => remove.Group,
             GroupCall.Delete delete => delete.Group,
             _ => "",
         };

@@ -38,4 +38,7 @@ public sealed record FederatedBundle(TenantId Tenant, string Name, string Prefix
 
     /// <summary>How operators name the bundle in a command.</summary>
     internal string Arguments => Tenant == TenantId.Development ? Name : $"{Name} --tenant {Tenant}";
+
+    /// <summary>Whether a group or a transactional id belongs to it, by the tenant's name.</summary>
+    internal bool HasId(string id) => id.StartsWith(Prefix, StringComparison.Ordinal);
 }

@@ -14,6 +14,9 @@ public sealed record ClientSoftware(string Name, string Version)
     /// </summary>
     public bool AcceptsAliases => Name is "apache-kafka-java" or "sarama";
 
+    /// <summary>Whether it is the gateway's own client, with which it serves HTTP and gRPC. That cannot change regions.</summary>
+    internal bool IsOwn() => Name is "federation-http" or "federation-grpc";
+
     /// <summary>Whether the client is librdkafka or is built on it. Such libraries say so in their name or their version.</summary>
     public bool IsLibrdkafka() => Name.StartsWith("confluent-kafka-", StringComparison.Ordinal)
         || Name.Contains("rdkafka", StringComparison.Ordinal) || Version.Contains("rdkafka", StringComparison.Ordinal);

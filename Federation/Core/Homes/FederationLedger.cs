@@ -53,7 +53,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         command = command is FederationCommand.FailOverTopic failover ? MoveRules.WithoutOldEvidence(Image, failover) : command;
         var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
-        decision = WriteGuards.GuardRules.Mark(Image, command, decision);
+        decision = Clients.ClientRules.WithFailover(Image, WriteGuards.GuardRules.Mark(Image, command, decision), now);
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
@@ -81,6 +81,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     private Decision<FederationRecord, FederationReply> DecideOnce(FederationCommand command, Now now) => command switch
     {
         _ when MoveConflicts.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
+        _ when Clients.ClientRules.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
         FederationCommand.OfTenantMove move => TenantMoveRules.Decide(Image, move, now),
         FederationCommand.JoinRegion join => Join(join),
         FederationCommand.CreateTopic create => Create(create, now),

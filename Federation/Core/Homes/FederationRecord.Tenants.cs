@@ -21,7 +21,11 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(AclsChanged), "acls")]
     [JsonDerivedType(typeof(PolicySet), "policy")]
     [JsonDerivedType(typeof(GroupChanged), "group")]
+    [JsonDerivedType(typeof(ClientsRouted), "clients")]
     public abstract record OfTenant(string Tenant) : FederationRecord;
+
+    /// <summary>The routes of a tenant's clients have changed, or are about to.</summary>
+    public sealed record ClientsRouted(string Tenant, Clients.ClientRouting Routing) : OfTenant(Tenant);
 
     /// <summary>A tenant was created.</summary>
     public sealed record TenantCreated(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant)

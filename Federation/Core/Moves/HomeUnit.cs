@@ -94,7 +94,7 @@ internal sealed class HomeUnit(
         }
 
         var topics = members.Select(static member => member.Topic);
-        var comparison = new OffsetComparison(machine, Move.From, machine.Region, topics) { GroupPrefix = bundle.Prefix, IsExact = true };
+        var comparison = new OffsetComparison(machine, Move.From, machine.Region, topics) { Includes = bundle.HasId, IsExact = true };
         yield return All.One(comparison.Run(OffsetsTimeout));
         if (comparison.Problems().Values.FirstOrDefault() is { } problem && !IsWaiting)
         {

@@ -94,7 +94,7 @@ internal sealed class Promotion(RegionMachine machine, FederatedBundle? bundle, 
         {
             // Running consumers continue here as soon as the move ends. Their commits outside transactions come through the link.
             var topics = members.Select(static member => member.Topic);
-            var comparison = new OffsetComparison(machine, from, machine.Region, topics) { GroupPrefix = whole.Prefix };
+            var comparison = new OffsetComparison(machine, from, machine.Region, topics) { Includes = whole.HasId };
             yield return All.One(comparison.Run(OffsetsTimeout));
         }
     }

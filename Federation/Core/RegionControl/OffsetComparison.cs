@@ -41,8 +41,8 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
     private HashSet<(string, TopicPartition)> _inBothRegions = [];
     private string? _failure;
 
-    /// <summary>Only the groups whose names begin with this are compared.</summary>
-    public string GroupPrefix { get; init; } = "";
+    /// <summary>Says which groups are compared, by the tenant's names.</summary>
+    public Func<string, bool> Includes { get; init; } = static _ => true;
 
     /// <summary>The consumer groups run in neither region, so their offsets have to be equal.</summary>
     public bool IsExact { get; init; }
@@ -112,6 +112,6 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
         offsets.Where(IsCompared).DistinctBy(KeyOf).ToDictionary(KeyOf);
 
     /// <summary>Apache Kafka gets no start offsets of share groups.</summary>
-    private bool IsCompared(RegionOffset offset) => offset.Offset >= 0 && offset.Group.StartsWith(GroupPrefix, StringComparison.Ordinal)
+    private bool IsCompared(RegionOffset offset) => offset.Offset >= 0 && Includes(offset.Group)
         && _topics.TryGetValue(offset.Partition.Topic, out var topic) && !(offset.IsShare && topic.IsOnKafka(to));
 }

@@ -57,6 +57,7 @@ public static class TenantRules
             FederationCommand.ImportPassword import => ImportedPasswordRules.Decide(image, account, import),
             FederationCommand.ChangeAcls change => Change(account, change),
             FederationCommand.SetPolicy set => PolicyRules.Decide(account, set),
+            FederationCommand.OfClients clients => Clients.ClientRules.Decide(image, account, clients, now),
             FederationCommand.OfGroup group => Consumers.GroupRules.Decide(account, group, now),
             _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
         };
@@ -101,6 +102,7 @@ public static class TenantRules
             FederationRecord.CredentialRevoked revoked => account is null ? null : account with { Credentials = account.Credentials.Remove(revoked.Name) },
             FederationRecord.AclsChanged changed => account is null ? null : account with { Acls = account.Acls.Without(changed.Removed).With(changed.Added) },
             FederationRecord.PolicySet set => account is null ? null : PolicyRules.Apply(account, set),
+            FederationRecord.ClientsRouted routed => account is null ? null : account with { Clients = routed.Routing },
             FederationRecord.GroupChanged changed => account is null ? null : Consumers.GroupRules.Apply(account, changed),
             _ => null,
         };

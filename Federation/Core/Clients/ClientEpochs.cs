@@ -1,0 +1,47 @@
+using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
+using Kernel.Ids;
+
+namespace Federation.Core.Clients;
+
+/// <summary>
+/// Keeps leader epochs from going down for clients that change regions. Each cluster counts its own elections, so the gateways of the new
+/// region add a number, as they do after a tenant's move (<see cref="MovedEpochs"/>). Pure.
+/// </summary>
+internal static class ClientEpochs
+{
+    /// <summary>The shift with which a region shows higher epochs than the one from which its clients come can have shown.</summary>
+    /// <param name="lowest">The lowest leader epoch of each topic in the new region, by its name there; null if they are not known.</param>
+    public static RegionShift Needed(
+        FederationImage image, string tenant, (string From, string To) way, IReadOnlyDictionary<string, int>? lowest)
+    {
+        // A lost region cannot be asked. But its epochs are within the range of the present home, or of one that takes over just now.
+        long Gap(FederatedTopic topic) => HomeEpochs.FirstLeaderEpochOf(topic.IsOnKafka(new(way.From)) ? 1 : topic.NextFencingEpoch + 1)
+            - (long)Math.Max(0, lowest?.GetValueOrDefault(topic.ClusterName) ?? 0);
+        long OfMoves(string region) => image.MovesOf(new(region), tenant)?.Arrival.EpochShift ?? 0;
+
+        var shared = image.TopicsOf(new TenantId(tenant)).Where(topic => topic.IsIn(new(way.From)) && topic.IsIn(new(way.To)));
+        var gap = shared.Select(Gap).DefaultIfEmpty().Max();
+        return new(way.To, Math.Max(0, ClientRouting.Of(image, tenant).ShiftOf(way.From) + OfMoves(way.From) - OfMoves(way.To) + gap));
+    }
+
+    /// <summary>
+    /// Where the records of an arriving consumer's last epoch end; null if the cluster can tell. It cannot if the topic is on Apache Kafka
+    /// somewhere, because the same record then has another epoch in each region.
+    /// </summary>
+    public static long? EndOfForeignEpoch(ClientRouting routing, FederatedTopic? topic, int partition)
+    {
+        if (!routing.IsRecent || topic is null || (!topic.IsRebuilt && topic.KafkaReplicas.All(replica => replica.Region == topic.Home)))
+        {
+            return null;
+        }
+
+        if (!routing.IsAfterLoss || (topic.Move?.IsFailover != true && topic.LastMove?.IsFailover != true))
+        {
+            return long.MaxValue;
+        }
+
+        var start = topic.Move is { IsFailover: true } failover ? failover.FencedEnds : topic.HomeStart;
+        return partition >= 0 && partition < start.Length ? start[partition] : null;
+    }
+}

@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+
+namespace Federation.Core.Clients;
+
+/// <summary>Clients that use one region, and also know the gateways of another one. Those send them to the first.</summary>
+/// <param name="Principal">Null for all principals without a standby of their own.</param>
+public sealed record ClientStandby(string? Principal, string Region, string Standby);
+
+/// <summary>Sends the clients that would use one region to another.</summary>
+/// <param name="Principal">Null for all principals.</param>
+/// <param name="From">Null for all regions.</param>
+/// <param name="Except">The principals that stay.</param>
+public sealed record ClientSwitch(string? Principal, string? From, string To, ImmutableArray<string> Except)
+{
+    /// <summary>It takes clients back after another switch, and ends by itself.</summary>
+    public bool IsReturn { get; init; }
+
+    internal bool Covers(string? principal) => (Principal ?? principal) == principal && (principal is null || !Except.Contains(principal));
+}
+
+/// <summary>Where a principal's clients were before the first switch. A gateway cannot see where a client has come from.</summary>
+/// <param name="Principal">Null for the principals that were not connected then.</param>
+/// <param name="IsShared">It also had members of groups in another region.</param>
+public sealed record ClientOrigin(string? Principal, string Region, bool IsShared = false);
+
+/// <summary>
+/// The rules that say which region serves a tenant's clients. A null principal in a look-up is one that no rule names. Immutable.
+/// </summary>
+/// <param name="Switches">Each one applies to the result of those before it.</param>
+/// <param name="FollowsHomes">After a failover, the clients of the old home's region go to the new home's.</param>
+public sealed record ClientRoutes(
+    ImmutableArray<ClientStandby> Standbys, ImmutableArray<ClientSwitch> Switches, ImmutableArray<ClientOrigin> Origins, bool FollowsHomes)
+{
+    /// <summary>Each region serves the clients that connect to it.</summary>
+    public static readonly ClientRoutes None = new([], [], [], FollowsHomes: false);
+
+    /// <summary>The region to which a gateway sends a principal. That region's gateways name themselves.</summary>
+    internal string RegionOf(string? principal, string gateway)
+    {
+        var switches = Switches.Where(rule => rule.Covers(principal)).ToList();
+        var standby = StandbyOf(principal);
+        var regions = switches.Select(static rule => rule.To).Append(gateway).Distinct().ToList();
+        var serving = regions.ConvertAll(region => region == standby?.Standby ? standby.Region : region);
+        foreach (var rule in switches)
+        {
+            // The target may send its own clients to a third region.
+            var onward = serving[regions.IndexOf(rule.To)];
+            var target = (rule.From ?? onward) == onward ? rule.To : onward;
+            serving = serving.ConvertAll(region => (rule.From ?? region) == region ? target : region);
+        }
+
+        return serving[regions.IndexOf(gateway)];
+    }
+
+    internal bool Serves(string? principal, string region) => RegionOf(principal, region) == region;
+
+    internal ClientStandby? StandbyOf(string? principal) =>
+        Standbys.FirstOrDefault(rule => rule.Principal == principal) ?? Standbys.FirstOrDefault(static rule => rule.Principal is null);
+
+    /// <summary>The region whose gateways a principal's clients learn beside those of the one that serves them; null for none.</summary>
+    internal string? SpareOf(string? principal, string serving)
+    {
+        if (StandbyOf(principal) is not { } rule || RegionOf(principal, rule.Region) != serving)
+        {
+            return null;
+        }
+
+        var spare = serving == rule.Standby ? rule.Region : rule.Standby;
+        return RegionOf(principal, spare) == serving ? spare : null;
+    }
+
+    /// <summary>Whether a principal's clients may be in a region only because of a switch.</summary>
+    internal bool IsGuest(string principal, string region) =>
+        Switches.Any(rule => !rule.IsReturn && rule.Covers(principal)) && OriginOf(principal) is { } origin && origin.Region != region
+        && RegionOf(principal, origin.Region) == region;
+
+    internal ClientOrigin? OriginOf(string? principal) =>
+        Origins.FirstOrDefault(one => one.Principal == principal) ?? Origins.FirstOrDefault(static one => one.Principal is null);
+
+    /// <summary>The principals that rules name, and then null for all others.</summary>
+    internal IEnumerable<string?> Principals() => Standbys.Select(static rule => rule.Principal)
+        .Concat(Switches.SelectMany(static rule => rule.Except.Append(rule.Principal))).OfType<string>().Distinct().Append(null);
+
+    /// <summary>The regions to which the gateways of some regions send clients, or which clients learn as their standby.</summary>
+    internal IEnumerable<string> Targets(IEnumerable<string> regions) => Principals()
+        .SelectMany(principal => regions.Where(region => !Serves(principal, region)).Select(region => RegionOf(principal, region)))
+        .Concat(Standbys.SelectMany(static rule => new[] { rule.Region, rule.Standby })).Distinct();
+
+    /// <summary>The same rules with a further switch. Principals keep the origins that they have.</summary>
+    internal ClientRoutes With(ClientSwitch added, IEnumerable<ClientOrigin> origins)
+    {
+        bool IsReplaced(ClientSwitch rule) => added.Except.IsEmpty
+            && (added.From is null ? added.Covers(rule.Principal) : (rule.Principal, rule.From) == (added.Principal, added.From));
+
+        return WithOrigins(origins) with { Switches = Switches.RemoveAll(IsReplaced).Add(added) };
+    }
+
+    internal ClientRoutes WithOrigins(IEnumerable<ClientOrigin> more) =>
+        this with { Origins = [.. Origins.Concat(more).DistinctBy(static one => one.Principal).Take(ClientRules.MaxRules)] };
+
+    internal ClientRoutes WithoutReturns() => this with { Switches = Switches.RemoveAll(static rule => rule.IsReturn) };
+}

@@ -1,0 +1,160 @@
+using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
+using Kernel.Machines;
+using static Federation.Core.Homes.MoveRules;
+using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
+
+namespace Federation.Core.Clients;
+
+/// <summary>The control ledger's rules for the regions of a tenant's clients. Pure.</summary>
+internal static class ClientRules
+{
+    /// <summary>How many standbys and switches a tenant can have, and how many origins are kept. One record has all of them.</summary>
+    public const int MaxRules = 500;
+
+    public const int MaxPrincipalChars = 256;
+    public const long DefaultCommitWaitMs = 10_000;
+    public const long MaxCommitWaitMs = 300_000;
+
+    /// <summary>The regions whose gateways accept a tenant.</summary>
+    public static List<string> RegionsOf(FederationImage image, string tenant) =>
+        image.Tenants.Find(tenant) is { Regions.IsEmpty: false } account ? [.. account.Regions] : [.. image.Regions.Keys];
+
+    public static Decision Decide(FederationImage image, TenantAccount account, FederationCommand.OfClients command, Now now)
+    {
+        var routing = account.Clients ?? ClientRouting.None;
+        if (command.Number != routing.Number || (command is FederationCommand.EndClientChange) != (routing.Change is not null))
+        {
+            return Refuse(FederationError.Conflict, $"another switch of the clients of {account.Id} runs, or has just ended; try again");
+        }
+
+        if (command is FederationCommand.ChangeClients asked && WhyInvalid(image, command.Tenant, asked.Change) is { } why)
+        {
+            return Refuse(FederationError.Invalid, why);
+        }
+
+        var after = command switch
+        {
+            FederationCommand.ChangeClients begin =>
+                routing with { Number = routing.Number + 1, Change = begin.Change, Failure = null, Removed = null },
+            FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
+            FederationCommand.EndClientChange end => Changed(routing, routing.Change!.Next, end.Shifts, now) with
+            {
+                IsAfterLoss = !routing.Change.Skipped.IsEmpty, Removed = end.Removed,
+            },
+            FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },
+            _ => routing with { Routes = routing.Routes.WithoutReturns(), IsRecent = false },
+        };
+        return new([new FederationRecord.ClientsRouted(command.Tenant, after)], new(FederationError.None));
+    }
+
+    /// <summary>Lets clients follow a failover in the same decision, so that no crash can come between the two.</summary>
+    public static Decision WithFailover(FederationImage image, Decision decision, Now now)
+    {
+        if (decision.Records.OfType<FederationRecord.HomeMoved>().FirstOrDefault(static one => one.IsFailover) is not { } moved
+            || image.Tenants.Find(moved.Tenant)?.Clients is not { } before
+            || image.Topics.GetValueOrDefault(QualifiedName.Of(moved.Tenant, moved.Name)) is not { Home.Name: var lost })
+        {
+            return decision;
+        }
+
+        var regions = RegionsOf(image, moved.Tenant);
+        var next = lost == moved.Home ? before.Routes : AfterLoss(before.Routes, regions, lost, moved.Home);
+        var after = before with { IsAfterLoss = before.IsAfterLoss || before.IsRecent };
+        if (before.Change is not null)
+        {
+            after = after with { Change = null, Failure = $"topic {moved.Name} has failed over meanwhile" };
+        }
+
+        if (!ReferenceEquals(next, before.Routes))
+        {
+            var shifts = before.WaysTo(next, regions).Select(way => ClientEpochs.Needed(image, moved.Tenant, way, lowest: null));
+            after = Changed(after, next, shifts, now) with { Number = before.Number + 1, IsAfterLoss = true };
+        }
+
+        return after == before ? decision
+            : decision with { Records = [.. decision.Records, new FederationRecord.ClientsRouted(moved.Tenant, after)] };
+    }
+
+    /// <summary>Why a command is refused: gateways would send clients to a region that does not accept them. Otherwise null.</summary>
+    public static string? WhyRefused(FederationImage image, FederationCommand command) => command switch
+    {
+        FederationCommand.ChangeTenant { Regions.Count: > 0 } change =>
+            WhyNeeded(image, change.Tenant, region => !change.Regions.Contains(region)),
+        FederationCommand.RemoveTenantRegion remove => WhyNeeded(image, remove.Tenant, remove.Region.Equals),
+        FederationCommand.RemoveRegion remove =>
+            image.Tenants.Tenants.Keys.Select(tenant => WhyNeeded(image, tenant, remove.Region.Equals)).OfType<string>().FirstOrDefault(),
+        _ => null,
+    };
+
+    private static string? WhyNeeded(FederationImage image, string tenant, Func<string, bool> isRemoved)
+    {
+        if (image.Tenants.Find(tenant)?.Clients is not { } routing)
+        {
+            return null;
+        }
+
+        var regions = RegionsOf(image, tenant);
+        return routing.Routes.Targets(regions).Concat(routing.Change?.Next.Targets(regions) ?? []).FirstOrDefault(isRemoved) is { } region
+            ? $"gateways name {region} to the clients of {tenant}. End these rules first: `fed clients rules --tenant {tenant}` shows them"
+            : null;
+    }
+
+    /// <summary>A lost region keeps its clients only if no operator has asked for anything else, and no gateway sends them there.</summary>
+    private static ClientRoutes AfterLoss(ClientRoutes before, List<string> regions, string lost, string home)
+    {
+        var (lasting, routes) = (before.WithoutReturns(), before);
+        List<string> staying = [];
+        foreach (var principal in lasting.Principals().Where(principal => lasting.Serves(principal, lost)))
+        {
+            var senders = regions.FindAll(region => region != lost && lasting.RegionOf(principal, region) == lost);
+            var to = lasting.SpareOf(principal, lost) ?? (regions.Contains(home) ? home : senders.FirstOrDefault());
+            if (to is not null && (before.FollowsHomes || senders.Count > 0))
+            {
+                ClientOrigin origin = new(principal, lasting.OriginOf(principal)?.Region ?? lost);
+                routes = routes.WithoutReturns().With(new(principal, lost, to, principal is null ? [.. staying] : []), [origin]);
+            }
+            else if (principal is not null)
+            {
+                staying.Add(principal);
+            }
+        }
+
+        return routes.Switches.Any(rule => rule.IsReturn && rule.To == lost) ? lasting : routes;
+    }
+
+    private static ClientRouting Changed(ClientRouting routing, ClientRoutes next, IEnumerable<RegionShift> shifts, Now now) => routing with
+    {
+        Routes = next,
+        Change = null,
+        Shifts = [.. routing.Shifts.Concat(shifts).GroupBy(static one => one.Region, static (_, same) => same.MaxBy(one => one.Shift)!)],
+        ChangedMs = now.WallMs,
+        IsRecent = true,
+    };
+
+    private static string? WhyInvalid(FederationImage image, string tenant, ClientChange change)
+    {
+        var (routes, regions) = (change.Next, RegionsOf(image, tenant));
+        if (routes.Standbys.Length + routes.Switches.Count(static rule => !rule.IsReturn) > MaxRules)
+        {
+            return $"a tenant has at most {MaxRules} standbys and switches";
+        }
+
+        if (routes.Principals().Any(static principal => principal is { Length: 0 or > MaxPrincipalChars }))
+        {
+            return $"a principal has 1 to {MaxPrincipalChars} characters";
+        }
+
+        if (change.CommitWaitMs is < 0 or > MaxCommitWaitMs)
+        {
+            return $"--commit-wait is a time from 0 to {MaxCommitWaitMs / 60_000} minutes";
+        }
+
+        return routes.Targets(regions).Except(regions).FirstOrDefault() is { } foreign ? NotOfTenant(image, tenant, foreign) : null;
+    }
+
+    public static string NotOfTenant(FederationImage image, string tenant, string region) => image.Regions.ContainsKey(region)
+        ? $"tenant {tenant} may not use region {region}, only {string.Join(", ", RegionsOf(image, tenant))}"
+        : image.UnknownRegion(region);
+}

@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+
+namespace Federation.Core.Clients;
+
+/// <summary>A connected application with the region that serves it.</summary>
+internal sealed record PlacedClient(string Region, ClientApplication Client);
+
+/// <summary>What an operator wants to change about a tenant's routes. A closed hierarchy. Pure.</summary>
+/// <param name="Principal">Null for all principals.</param>
+internal abstract record ClientWish(string? Principal)
+{
+    /// <summary>The regions that the operator has named.</summary>
+    public virtual IEnumerable<string?> Named => [];
+
+    /// <summary>The routes with this wish.</summary>
+    /// <param name="regions">The tenant's regions, beginning with the one that has most of its homes.</param>
+    public abstract ClientRoutes ApplyTo(ClientRoutes routes, IReadOnlyList<PlacedClient> clients, IReadOnlyList<string> regions);
+
+    /// <summary>The region other than the given one in which some clients have most connections; null if they have none.</summary>
+    private static string? BusiestOf(IEnumerable<PlacedClient> clients, string except) => clients.Where(one => one.Region != except)
+        .GroupBy(static one => one.Region).MaxBy(static same => same.Sum(static one => one.Client.Connections))?.Key;
+
+    private IEnumerable<PlacedClient> Covered(IEnumerable<PlacedClient> clients) =>
+        clients.Where(one => (Principal ?? one.Client.Principal) == one.Client.Principal);
+
+    /// <summary>Sends clients to a region.</summary>
+    /// <param name="From">Only the clients of this region; null for those of all regions.</param>
+    public sealed record Switch(string? Principal, string? From, string To) : ClientWish(Principal)
+    {
+        /// <inheritdoc cref="ClientSwitch.Except"/>
+        public ImmutableArray<string> Except { get; init; } = [];
+
+        public override IEnumerable<string?> Named => [From, To];
+
+        public override ClientRoutes ApplyTo(ClientRoutes routes, IReadOnlyList<PlacedClient> clients, IReadOnlyList<string> regions)
+        {
+            var concerned = Covered(clients).Where(one => From is null || one.Region == From || one.Region == To).ToList();
+            var usual = From ?? BusiestOf(concerned, To) ?? regions.FirstOrDefault(region => region != To) ?? To;
+
+            // Clients that have started during an earlier switch are not where they would be without it.
+            var origins = concerned.Where(one => !routes.IsGuest(one.Client.Principal, one.Region))
+                .Where(static one => one.Client.Principal.Length is > 0 and <= ClientRules.MaxPrincipalChars)
+                .GroupBy(static one => one.Client.Principal).Select(OriginOf).ToList();
+            List<ClientOrigin> all = Principal is null ? [new(null, usual), .. origins]
+                : [.. origins, new(Principal, routes.OriginOf(Principal)?.Region ?? usual)];
+            return routes.WithoutReturns().With(new(Principal, From, To, Except), all);
+        }
+
+        private ClientOrigin OriginOf(IGrouping<string, PlacedClient> same)
+        {
+            var region = BusiestOf(same, To) ?? To;
+            return new(same.Key, region, same.Any(one => one.Region != region && one.Client.Groups.Count > 0));
+        }
+    }
+
+    /// <summary>Ends switches, and sends the clients to where they were before.</summary>
+    /// <param name="From">Only the switches away from this region; null for all.</param>
+    public sealed record Back(string? Principal, string? From) : ClientWish(Principal)
+    {
+        public bool Ends(ClientSwitch rule) =>
+            !rule.IsReturn && (From ?? rule.From) == rule.From && (Principal is null || rule.Covers(Principal));
+
+        public override ClientRoutes ApplyTo(ClientRoutes routes, IReadOnlyList<PlacedClient> clients, IReadOnlyList<string> regions)
+        {
+            var kept = routes.Switches.Where(rule => !Ends(rule) || (Principal is not null && rule.Principal is null))
+                .Select(rule => Ends(rule) ? rule with { Except = rule.Except.Add(Principal!) } : rule);
+            var after = routes with { Switches = [.. kept] };
+            List<string> named =
+                [.. routes.Origins.Select(static one => one.Principal).Union(routes.Principals()).Union([Principal]).OfType<string>()];
+            var returns = new List<ClientSwitch>();
+            foreach (var principal in named.Append(null))
+            {
+                if (routes.OriginOf(principal) is not { } origin)
+                {
+                    continue;
+                }
+
+                var (present, usual) = (routes.RegionOf(principal, origin.Region), after.RegionOf(principal, origin.Region));
+                if (regions.Contains(usual) && after.RegionOf(principal, present) != usual)
+                {
+                    // A shared principal stays in one region. Otherwise a member that restarts would be apart from its group.
+                    returns.Add(new(principal, origin.IsShared ? null : present, usual, principal is null ? [.. named] : [])
+                    {
+                        IsReturn = !origin.IsShared,
+                    });
+                }
+            }
+
+            var lasting = after.WithoutReturns().Switches;
+            return after with
+            {
+                Switches = after.Switches.AddRange(returns),
+                Origins = after.Origins.RemoveAll(origin => !lasting.Any(rule => rule.Covers(origin.Principal))),
+            };
+        }
+    }
+
+    /// <summary>Names a standby region, or removes it.</summary>
+    /// <param name="Region">The region that serves the clients; null for the one in which they are.</param>
+    /// <param name="Spare">Null removes the standby.</param>
+    public sealed record Standby(string? Principal, string? Region, string? Spare) : ClientWish(Principal)
+    {
+        public override IEnumerable<string?> Named => [Region, Spare];
+
+        public override ClientRoutes ApplyTo(ClientRoutes routes, IReadOnlyList<PlacedClient> clients, IReadOnlyList<string> regions)
+        {
+            var others = routes.Standbys.RemoveAll(rule => rule.Principal == Principal);
+            if (Spare is null)
+            {
+                return routes with { Standbys = others };
+            }
+
+            var region = Region ?? BusiestOf(Covered(clients), Spare) ?? regions.FirstOrDefault(one => one != Spare) ?? Spare;
+            return routes.WithoutReturns() with { Standbys = others.Add(new(Principal, region, Spare)) };
+        }
+    }
+
+    /// <summary>Sets <see cref="ClientRoutes.FollowsHomes"/>.</summary>
+    public sealed record Follow(bool IsOn) : ClientWish(Principal: null)
+    {
+        public override ClientRoutes ApplyTo(ClientRoutes routes, IReadOnlyList<PlacedClient> clients, IReadOnlyList<string> regions) =>
+            routes with { FollowsHomes = IsOn };
+    }
+}

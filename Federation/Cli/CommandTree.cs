@@ -58,6 +58,7 @@ internal static class CommandTree
             AclCommands.Build(),
             PolicyCommands.Build(),
             ClientConfigCommand.Build(),
+            Clients.ClientCommands.Build(),
             MoveCommands.BuildFailover(),
             MoveCommands.BuildList(),
             RestoreCommand.Build(),

@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Core.Connections;
 using Federation.Core.Homes;
 using Federation.Core.Measurements;
+using Federation.Gateway.Applications;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Upstream;
 using Microsoft.Extensions.Logging;
@@ -63,6 +64,8 @@ public sealed class GatewayNode : IAsyncDisposable
 
     /// <summary>Client connections that are open.</summary>
     public int ConnectionCount => _listeners.Sum(listener => listener.ConnectionCount);
+
+    internal GatewayApplications Applications => _services.Applications;
 
     /// <summary>The connected clients by tenant and library. If a tenant's clients have very many libraries, only the most frequent ones.</summary>
     public IReadOnlyList<ConnectedClients> Clients() => ConnectedClients.Limit(

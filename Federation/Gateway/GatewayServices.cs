@@ -3,6 +3,7 @@ using Federation.Core.Homes;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Authentication;
+using Federation.Gateway.Applications;
 using Federation.Gateway.Peers;
 using Federation.Gateway.SignIn;
 using Federation.Gateway.Tokens;
@@ -36,6 +37,8 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
 
     /// <summary>Counts the records of each partition.</summary>
     public TrafficMeter Traffic { get; } = new();
+
+    public GatewayApplications Applications { get; } = new(options);
 
     /// <summary>The clusters behind the gateway.</summary>
     public GatewayClusters Clusters => clusters;
@@ -82,6 +85,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
         return new Tenant(view, topicIds, options.IsFederated, options.HomeOfCopy, Peers, listener)
         {
             Incarnation = account.Incarnation,
+            Applications = Applications.Of(tenant.Name, account.Incarnation),
             ProducerIds = new(secret.Span, tenant, options.RegionSlot),
             Requests = new(ProcessBytes / 8, _requests),
             Answers = new(ProcessBytes / 8, _answers),

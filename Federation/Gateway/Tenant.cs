@@ -1,6 +1,7 @@
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
+using Federation.Gateway.Applications;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Sharing;
@@ -42,6 +43,12 @@ internal sealed class Tenant(
 
     /// <summary>The refused requests of the tenant's clients, for the access log.</summary>
     public required RecentRefusals Refusals { get; init; }
+
+    /// <summary>The tenant's applications at all listeners.</summary>
+    public required TenantApplications Applications { get; init; }
+
+    /// <summary>The name under which gateways announce the listener.</summary>
+    public string ListenerName => listener;
 
     /// <summary>The sessions of the tenant's share consumers.</summary>
     public ShareSessions ShareSessions { get; } = new();

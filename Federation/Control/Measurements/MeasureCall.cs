@@ -17,6 +17,8 @@ namespace Federation.Control.Measurements;
 /// </summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
 [JsonDerivedType(typeof(NoteTraffic), "noteTraffic")]
+[JsonDerivedType(typeof(NoteApplications), "noteApplications")]
+[JsonDerivedType(typeof(ReadApplications), "readApplications")]
 [JsonDerivedType(typeof(ReadRegion), "readRegion")]
 [JsonDerivedType(typeof(ReadTenants), "readTenants")]
 [JsonDerivedType(typeof(ReadBusiest), "readBusiest")]
@@ -48,6 +50,12 @@ public abstract record MeasureCall
 
     /// <summary>Adds what the gateways of a process have counted.</summary>
     public sealed record NoteTraffic(TrafficReport Report) : MeasureCall;
+
+    /// <summary>Replaces the applications that a process has reported for some tenants, or with null for all.</summary>
+    public sealed record NoteApplications(string Node, IReadOnlyList<string>? Tenants, Core.Clients.RegionClients Clients) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Clients"/>: those of a tenant, or with null of all.</summary>
+    public sealed record ReadApplications(string? Tenant) : MeasureCall;
 
     /// <summary>Returns <see cref="MeasureAnswer.Region"/> and <see cref="MeasureAnswer.Links"/>.</summary>
     public sealed record ReadRegion(Audience Audience, bool WithSamples) : MeasureCall;
@@ -152,6 +160,8 @@ public sealed record MeasureAnswer
     public IReadOnlyList<BrokerResource> Brokers { get; init; } = [];
 
     public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
+
+    public Core.Clients.RegionClients? Clients { get; init; }
 
     public Core.Clients.TenantFacts? Tenant { get; init; }
 

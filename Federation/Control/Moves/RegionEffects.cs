@@ -93,6 +93,8 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
             (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadSettings(read.Topics), cancel).ConfigureAwait(false)).Settings,
         ReadGroupOffsets read =>
             GroupResources.OffsetsOf(await Mirrors.ReadGroupsAsync(read.Region, read.Tenant, cancel).ConfigureAwait(false)),
+        ReadClients read =>
+            (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadApplications(read.Tenant), cancel).ConfigureAwait(false)).Clients,
         ReadTenantFacts read =>
             (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadTenant(read.Tenant), cancel).ConfigureAwait(false)).Tenant,
         RemoveMembers remove =>

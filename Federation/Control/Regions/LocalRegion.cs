@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Clusters;
+using Federation.Control.Clients;
 using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
@@ -8,6 +9,7 @@ using Federation.Control.Moves;
 using Federation.Control.Quotas;
 using Federation.Control.Topics;
 using Federation.Control.Usage;
+using Federation.Core.Clients;
 using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -65,6 +67,9 @@ public interface IRegionLink
     /// <summary>The clients of the gateways in this process.</summary>
     IReadOnlyList<ConnectedClients> Clients();
 
+    /// <summary>The applications that these gateways serve for some tenants, or with null for all.</summary>
+    RegionClients Applications(IReadOnlyList<string>? tenants) => new([], long.MaxValue, [], []);
+
     /// <summary>What homes in other regions have acknowledged to the gateways in this process.</summary>
     IReadOnlyList<AcknowledgedEnd> Acknowledged();
 
@@ -85,6 +90,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private readonly ReportedVersions _versions;
     private readonly IRegionLink _link;
     private readonly ReportedClients _reported = new(Clock.System);
+    private readonly RegionApplications _applications;
     private readonly ReportedEnds _ends = new(Clock.System);
     private readonly IAsyncDisposable[] _owned = [];
     private volatile Func<string, TopicReconciler?>? _reconcilerOf;
@@ -103,6 +109,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         _ledger = ledger;
         _versions = new(Region, link.Node, ledger, Clock.System, () => link.SettledVersion ?? ledger.Image.Version);
         _link = link;
+        _applications = new(Region, ledger, link, Clock.System);
         Clusters = new(clusters, cluster, ledger, _versions, link);
     }
 
@@ -263,6 +270,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => Clusters.CallGroupsAsync(call, cancel);
 
     public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) =>
+        _applications.AnswerAsync(call) ?? AnswerAsync(call, cancel);
+
+    private Task<MeasureAnswer> AnswerAsync(MeasureCall call, CancellationToken cancel) =>
         call is MeasureCall.OfClusters question ? ClusterQuestions.AnswerAsync(Clusters, question, cancel)
         : call is MeasureCall.OfTenantMoves about && Moves is { } moves ? moves.AnswerAsync(about, cancel)
         : Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets with { Problem = WhyUsageIsIncomplete() })

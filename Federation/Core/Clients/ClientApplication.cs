@@ -17,7 +17,7 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
     /// <summary>Its open connections on which the region has served a request; 0 if it has left or stopped.</summary>
     public int Connections { get; init; }
 
-    /// <summary>When the region has first served it.</summary>
+    /// <summary>When the region has first served it, after its last long absence.</summary>
     public long SinceMs { get; init; }
 
     /// <summary>When the region has last served it.</summary>
@@ -34,6 +34,12 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
 
     /// <summary>The ids of its transactional producers.</summary>
     public IReadOnlyList<string> TransactionalIds { get; init; } = [];
+
+    /// <summary>It has written records without a producer id, so a retry can store them twice.</summary>
+    public bool LacksIdempotence { get; init; }
+
+    /// <summary>It uses more or longer names than gateways keep, so these lists are incomplete.</summary>
+    public bool HasMoreNames { get; init; }
 
     /// <summary>The last periods in which its writes were acknowledged, the oldest first.</summary>
     public IReadOnlyList<BusyPeriod> Writes { get; init; } = [];

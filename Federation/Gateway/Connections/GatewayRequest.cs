@@ -50,6 +50,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>When a produce request has arrived; null for other requests.</summary>
     public Kernel.Machines.Instant? Arrived { get; } = (ApiKey)header.ApiKey == ApiKey.Produce ? connection.Clock.Monotonic : null;
 
+    /// <summary>When <see cref="ApplicationStep"/> has counted the request, since the Unix epoch; null if it has not.</summary>
+    public long? ServedMs { get; set; }
+
     /// <summary>The client's frame. A request to a broker holds it until it is sent.</summary>
     public FrameLease Frame => frame;
 

@@ -41,6 +41,7 @@ internal static class RequestAnswers
         var refusal = r.Refusal ?? r.Access?.Refusal;
         r.Connection.NoteAccess(r.Key, r.IsTrial ? null : answer, refusal);
         QuotaStep.CountAnswer(r, answer);
+        ApplicationStep.CountAnswer(r, answer);
 
         var writer = new FrameWriter();
         try

@@ -5,6 +5,7 @@ using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
 using Federation.Gateway.Apis;
+using Federation.Gateway.Applications;
 using Federation.Gateway.Pipeline;
 using Federation.Gateway.Quotas;
 using Federation.Gateway.Subscriptions;
@@ -135,6 +136,9 @@ internal sealed class TenantConnection(
     /// <summary>The consumer groups that the client joined on this connection.</summary>
     public JoinedGroups Groups { get; } = new();
 
+    /// <summary>What the client's application does on this connection.</summary>
+    public ConnectionUse Use => field ?? Interlocked.CompareExchange(ref field, new(this, principal), null) ?? field;
+
     /// <summary>The subscriptions of the client's members that use the consumer protocol.</summary>
     public PatternSubscriptions Patterns => field ??= new();
 
@@ -252,6 +256,7 @@ internal sealed class TenantConnection(
         Fetches.Close();
         Budget.Close();
         _quota?.Close();
+        Use.Close();
     }
 
     /// <summary>The connection's own connection to a broker. Throws <see cref="IOException"/> when the client is gone.</summary>

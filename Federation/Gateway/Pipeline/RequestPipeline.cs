@@ -18,7 +18,8 @@ internal interface IRequestStep
 /// </summary>
 internal static class RequestPipeline
 {
-    public static IRequestStep First { get; } = new MemoryStep(new QuotaStep(new LongMetadataStep(new LookUpStep(new AclStep(new PolicyStep(new MoveStep(new ApiStep())))))));
+    public static IRequestStep First { get; } = new MemoryStep(new QuotaStep(new LongMetadataStep(new LookUpStep(
+        new AclStep(new PolicyStep(new ApplicationStep(new MoveStep(new ApiStep()))))))));
 
     private sealed class ApiStep : IRequestStep
     {

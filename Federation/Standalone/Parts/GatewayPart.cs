@@ -129,6 +129,10 @@ internal sealed class GatewayPart : IRegionPart
             gateway.Listeners.SelectMany(AddressesOf).ToImmutableSortedDictionary(StringComparer.Ordinal)).Entries;
     }
 
+    /// <summary>The names under which the gateways of this process announce their listeners.</summary>
+    public static IEnumerable<string> ListenerNamesOf(RegionOptions region) =>
+        region.Gateways.SelectMany(static gateway => gateway.Listeners).SelectMany(AddressesOf).Select(static one => one.Key).Distinct();
+
     public IReadOnlyList<Finding> Findings() =>
     [
         .. _gateway.Clusters.Where(static one => one.Trouble is not null).SelectMany(one => ClusterFindings.On(

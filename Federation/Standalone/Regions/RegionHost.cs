@@ -2,6 +2,7 @@ using System.Collections.ObjectModel;
 using Federation.Bridge;
 using Federation.Clusters;
 using Federation.Control.Regions;
+using Federation.Core.Clients;
 using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -87,6 +88,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             if (context.Federation.Node is { } node)
             {
                 host.Add(new GatewayReporter(context, node, host));
+                host.Add(new ApplicationReporter(context, host));
             }
 
             if (options.Link is { } link)
@@ -195,6 +197,17 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
     public IReadOnlyDictionary<string, long> Stored() => Find<QuotaPart>()?.Stored ?? ReadOnlyDictionary<string, long>.Empty;
 
     public IReadOnlyList<ConnectedClients> Clients() => [.. Parts.OfType<GatewayPart>().SelectMany(static gateway => gateway.Clients())];
+
+    public RegionClients Applications(IReadOnlyList<string>? tenants)
+    {
+        // The version is read first, so the applications are not older.
+        var version = _context.Ledger.Image.Version;
+        var served = ApplicationLists.Merge(Parts.OfType<GatewayPart>().SelectMany(gateway => gateway.Node.Applications.Read(tenants)));
+        return new(served, version, [], [.. GatewayPart.ListenerNamesOf(Options)]);
+    }
+
+    /// <summary>The tenants whose applications have changed since the last call.</summary>
+    internal List<string> TakeNews() => [.. Parts.OfType<GatewayPart>().SelectMany(static gateway => gateway.Node.Applications.TakeNews())];
 
     public IReadOnlyList<AcknowledgedEnd> Acknowledged() => [.. Parts.OfType<GatewayPart>().SelectMany(static gateway => gateway.Acknowledged())];
 

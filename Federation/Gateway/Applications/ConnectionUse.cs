@@ -1,0 +1,154 @@
+using System.Buffers.Text;
+using Federation.Core.Clients;
+using Federation.Gateway.Connections;
+
+namespace Federation.Gateway.Applications;
+
+/// <summary>What a client does with a name.</summary>
+internal enum NameUse
+{
+    Read,
+    Written,
+    Group,
+    Transaction,
+}
+
+/// <summary>
+/// What an application does on one connection. Names stay until it is closed, because a fetch session names its topics only once.
+/// Thread-safe. Only reports compete with the connection for its lock, and only a new name allocates.
+/// </summary>
+internal sealed class ConnectionUse(TenantConnection connection, string principal)
+{
+    public const int MaxNames = 10_000;
+    public const int MaxNameChars = 1_000;
+    private const int MaxClientIdChars = 255;
+    private const int BytesPerEntry = 80;
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<(NameUse Use, string Name, Guid Id)> _names = [];
+    private readonly List<(long FromMs, long ToMs)> _writes = [];
+    private readonly List<(long FromMs, long ToMs)> _reads = [];
+    private string? _clientId;
+    private long _sinceMs;
+    private long _lastMs;
+    private long _bytes;
+    private bool _lacksIdempotence;
+    private bool _hasMoreNames;
+    private bool _isClosed;
+
+    /// <summary>Records a request. Call it before <see cref="Add"/>.</summary>
+    public void Serve(string clientId, long nowMs)
+    {
+        lock (_gate)
+        {
+            _lastMs = nowMs;
+            if (_clientId is null && !_isClosed)
+            {
+                (_clientId, _sinceMs) = (clientId[..Math.Min(clientId.Length, MaxClientIdChars)], nowMs);
+                connection.Tenant.Applications.Open(this);
+            }
+        }
+    }
+
+    /// <param name="id">The tenant's id of a topic, if the request has that instead of its name.</param>
+    public void Add(NameUse use, string? name, Guid id = default)
+    {
+        lock (_gate)
+        {
+            if (name is null || _isClosed || _names.Contains((use, name, id)))
+            {
+                return;
+            }
+
+            var bytes = BytesPerEntry + (name.Length * sizeof(char));
+            if (name.Length > MaxNameChars || _names.Count >= MaxNames || !connection.Tenant.Applications.TryReserve(bytes))
+            {
+                _hasMoreNames = true;
+                return;
+            }
+
+            _bytes += bytes;
+            _names.Add((use, name, id));
+        }
+    }
+
+    public void Wrote(long nowMs, bool isIdempotent)
+    {
+        lock (_gate)
+        {
+            _lacksIdempotence |= !isIdempotent;
+            ApplicationLists.Extend(_writes, nowMs, nowMs);
+        }
+    }
+
+    public void Fetched(long arrivedMs, long nowMs)
+    {
+        lock (_gate)
+        {
+            ApplicationLists.Extend(_reads, arrivedMs, nowMs);
+        }
+    }
+
+    public void Close()
+    {
+        lock (_gate)
+        {
+            var wasServed = _clientId is not null && !_isClosed;
+            _isClosed = true;
+            if (wasServed)
+            {
+                connection.Tenant.Applications.Close(this, Describe(), _bytes);
+            }
+        }
+    }
+
+    public ClientApplication Describe()
+    {
+        (NameUse Use, string Name, Guid Id)[] names;
+        ClientApplication application;
+        lock (_gate)
+        {
+            names = [.. _names];
+            application = new(connection.TenantName, principal, _clientId!, connection.Software)
+            {
+                Connections = _isClosed ? 0 : 1,
+                SinceMs = _sinceMs,
+                LastMs = _lastMs,
+                LacksIdempotence = _lacksIdempotence,
+                HasMoreNames = _hasMoreNames,
+                Writes = _writes.ConvertAll(static period => new BusyPeriod(period.FromMs, period.ToMs)),
+                Reads = _reads.ConvertAll(static period => new BusyPeriod(period.FromMs, period.ToMs)),
+            };
+        }
+
+        List<string> NamesOf(NameUse use) =>
+        [
+            .. names.Where(one => one.Use == use).Select(one => one.Id == Guid.Empty ? one.Name : TopicOf(one.Id, use))
+                .Distinct().Order(StringComparer.Ordinal),
+        ];
+        return application with
+        {
+            Listeners = connection.Software.IsOwn() ? [] : [connection.Tenant.ListenerName],
+            ReadTopics = NamesOf(NameUse.Read),
+            WrittenTopics = NamesOf(NameUse.Written),
+            Groups = NamesOf(NameUse.Group),
+            TransactionalIds = NamesOf(NameUse.Transaction),
+        };
+    }
+
+    /// <summary>A topic that neither this gateway nor the ledger knows is shown by its id, as Kafka's tools print it.</summary>
+    private string TopicOf(Guid id, NameUse use)
+    {
+        var (ids, names) = (connection.Tenant.TopicIds, connection.View.Names);
+        var clusterName = ids.NameOf(id) is { } known ? names.Prefix + known : connection.Homes.NameOf("", ids.ToCluster(id));
+        if (!names.Owns(clusterName))
+        {
+            return Base64Url.EncodeToString(id.ToByteArray(bigEndian: true));
+        }
+
+        // Both names of this region's part of an active-active topic have one id. Producers use the plain one, which is shorter.
+        var name = names.TopicToTenant(clusterName);
+        var other = use == NameUse.Written ? connection.OtherNameOf(name) : null;
+        return other is not null && other.Length < name.Length && connection.OtherNameOf(other) == name ? other : name;
+    }
+}

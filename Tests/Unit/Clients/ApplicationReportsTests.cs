@@ -1,0 +1,89 @@
+using Federation.Core.Clients;
+using Federation.Core.Tenancy.Accounts;
+using Kernel.Machines;
+
+namespace Tests.Unit.Clients;
+
+/// <summary>How the applications of several processes reach their control node.</summary>
+public sealed class ApplicationReportsTests
+{
+    private static readonly ClientApplication Shop = new("acme", "shop", "web", new("kgo", "1.22")) { Connections = 1 };
+    private readonly ApplicationReports _reports = new();
+
+    [Fact]
+    public void A_report_about_one_tenant_replaces_only_its_applications_and_its_version()
+    {
+        _reports.Add("b", null, new([Shop, Shop with { Tenant = "globex" }], 5, [], ["tls"]), At(0));
+        _reports.Add("b", ["acme"], new([], 7, [], ["tls"]), At(1));
+        Assert.Equal("globex", Assert.Single(Read(null, 1).Applications).Tenant);
+        Assert.Empty(Read("acme", 1).Applications);
+        Assert.Equal((7, 5, 5, 5), (Read("acme", 1).Version, Read("globex", 1).Version, Read("other", 1).Version, Read(null, 1).Version));
+        Assert.Equal(["tls"], Read("acme", 1).Listeners);
+    }
+
+    [Fact]
+    public void A_process_holds_the_version_back_until_an_active_control_node_has_missed_three_reports()
+    {
+        Assert.Equal(0, Read("acme", 0).Version);
+        _reports.Add("b", null, new([Shop], 5, [], ["tls"]), At(0));
+
+        // The control node was a standby in between.
+        foreach (var second in Enumerable.Range(100, 16))
+        {
+            Assert.Equal((0, 0), (Read("acme", second).Version, Read("acme", second).Silent.Count));
+        }
+
+        var late = Read("acme", 116);
+        Assert.Equal((9, "b", 0), (late.Version, Assert.Single(late.Silent), Assert.Single(late.Applications).Connections));
+        Assert.Empty(late.Listeners);
+    }
+
+    [Fact]
+    public void An_application_keeps_the_periods_of_an_old_connection_but_not_its_names()
+    {
+        var merged = Assert.Single(ApplicationLists.Merge(
+        [
+            Shop with { Connections = 0, LastMs = 10, Groups = ["old"], Reads = [new(0, 10)] },
+            Shop with { SinceMs = 60_200, LastMs = 70_000, Groups = ["open"], Reads = [new(60_200, 70_000)] },
+            Shop with { Connections = 0, SinceMs = 50_000, LastMs = 60_000, Groups = ["closed"], Reads = [new(50_000, 60_000)] },
+        ]));
+        Assert.Equal((1, 50_000, 70_000), (merged.Connections, merged.SinceMs, merged.LastMs));
+        Assert.Equal(["closed", "open"], merged.Groups);
+        Assert.Equal([new(0, 10), new(50_000, 70_000)], merged.Reads);
+    }
+
+    [Fact]
+    public void Applications_beyond_the_limit_share_an_entry_that_has_their_groups()
+    {
+        var many = Enumerable.Range(0, ApplicationLists.MaxPerTenant + 5).Select(i => Shop with { ClientId = $"{i}", Groups = [$"{i}"] });
+        var merged = ApplicationLists.Merge([.. many, Shop with { Tenant = "globex" }]);
+        var others = Assert.Single(merged, static one => one.ClientId == ApplicationLists.Others);
+        Assert.Equal((ApplicationLists.MaxPerTenant + 2, 5, 5), (merged.Count, others.Connections, others.Groups.Count));
+    }
+
+    [Fact]
+    public void Only_tenants_with_news_or_a_switch_are_reported_between_the_complete_reports()
+    {
+        var (schedule, calm) = (new ReportSchedule(), With(ClientRouting.None));
+        Assert.Null(schedule.Due(calm, [], At(0)));
+        Assert.Equal(("globex", 1000), Next(calm, "globex"));
+        var changing = With(ClientRouting.None with { Change = new(ClientRoutes.None, 0, []) });
+        Assert.Equal([("acme", 200), ("acme", 200)], new[] { Next(changing), Next(changing) });
+        Assert.Equal(("acme", 500), Next(With(ClientRouting.None with { IsRecent = true })));
+        Assert.Equal([("acme", 1000), ("", 1000)], new[] { Next(calm), Next(calm) });
+        Assert.Null(schedule.Due(calm, [], At(5)));
+        schedule.Failed();
+        Assert.Null(schedule.Due(calm, [], At(6)));
+
+        (string, int) Next(TenantDirectory tenants, params string[] news) =>
+            (string.Join(',', schedule.Due(tenants, news, At(1))!), (int)schedule.Sent().TotalMilliseconds);
+        static TenantDirectory With(ClientRouting routing) => TenantDirectory.Initial with
+        {
+            Tenants = TenantDirectory.Initial.Tenants.Add("acme", new(new("acme")) { Clients = routing }),
+        };
+    }
+
+    private static Instant At(int second) => new(second * TimeSpan.TicksPerSecond);
+
+    private RegionClients Read(string? tenant, int second) => _reports.Read(tenant, new([], 9, [], []), ["b"], At(second));
+}

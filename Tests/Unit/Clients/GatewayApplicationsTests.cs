@@ -1,0 +1,73 @@
+using Federation.Gateway.Applications;
+using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
+using Tests.Unit.Gateway;
+using Tests.Unit.Partitions;
+
+namespace Tests.Unit.Clients;
+
+/// <summary>What a gateway learns about applications from their requests.</summary>
+public sealed class GatewayApplicationsTests
+{
+    private static readonly Guid Orders = new("11111111-2222-3333-4444-555555555555");
+
+    [Theory]
+    [InlineData(ErrorCode.None, 1)]
+    [InlineData(ErrorCode.NotLeaderOrFollower, 0)]
+    public async Task An_application_has_the_names_of_its_requests_and_periods_for_those_that_succeed(ErrorCode error, int periods)
+    {
+        await using var broker = BrokerWith((short)error);
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
+        await using (var client = await door.ConnectAsync("shop"))
+        {
+            var id = (await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = null })).Topics[0].TopicId;
+            Assert.Empty(door.Node.Applications.Read(null));
+            await Door.CallAsync<FetchResponse>(client, 13, new FetchRequest { Topics = [new() { TopicId = id, Partitions = [new()] }] });
+            await Door.CallAsync<HeartbeatResponse>(client, 4, new HeartbeatRequest { GroupId = "billing" });
+            await Door.CallAsync<ProduceResponse>(client, 9, new ProduceRequest
+            {
+                Acks = -1, TopicData = [new() { Name = "bills", PartitionData = [new() { Records = new(PartitionWorld.Batch()) }] }],
+            });
+            Assert.Equal(1, Assert.Single(door.Node.Applications.Read(["demo"])).Connections);
+            Assert.Empty(door.Node.Applications.Read(["acme"]));
+            Assert.Equal(["demo"], door.Node.Applications.TakeNews());
+            await Door.CallAsync<HeartbeatResponse>(client, 4, new HeartbeatRequest { GroupId = "billing" });
+            Assert.Empty(door.Node.Applications.TakeNews());
+        }
+
+        await Wait.UntilAsync(() => door.Node.Applications.Read(null) is [{ Connections: 0 }]);
+        var left = door.Node.Applications.Read(null)[0];
+        Assert.Equal(("demo", "ANONYMOUS", "shop"), (left.Tenant, left.Principal, left.ClientId));
+        Assert.Equal(("orders", "bills", "billing"), (left.ReadTopics.Single(), left.WrittenTopics.Single(), left.Groups.Single()));
+        Assert.Equal((periods, periods, periods > 0), (left.Reads.Count, left.Writes.Count, left.LacksIdempotence));
+    }
+
+    [Fact]
+    public async Task Onboarding_is_no_application_and_a_name_beyond_the_limit_is_not_kept()
+    {
+        await using var broker = BrokerWith(0);
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
+        foreach (var clientId in new[] { "federation-onboarding", "shop" })
+        {
+            await using var client = await door.ConnectAsync(clientId);
+            await Door.CallAsync<HeartbeatResponse>(client, 4, new HeartbeatRequest { GroupId = new('g', ConnectionUse.MaxNameChars + 1) });
+        }
+
+        Assert.True(door.Node.Applications.Read(null) is [{ ClientId: "shop", HasMoreNames: true, Groups: [] }]);
+    }
+
+    private static FakeBroker BrokerWith(short error)
+    {
+        var broker = new FakeBroker { Topics = [new() { Name = "demo.orders", TopicId = Orders, Partitions = [new() { LeaderId = 1 }] }] };
+        broker.Answer = received => ValueTask.FromResult<IWireMessage?>(received.Key switch
+        {
+            ApiKey.Metadata => broker.DefaultMetadata(),
+            ApiKey.Fetch => new FetchResponse { Responses = [new() { TopicId = Orders, Partitions = [new() { ErrorCode = error }] }] },
+            ApiKey.Produce =>
+                new ProduceResponse { Responses = [new() { Name = "demo.bills", PartitionResponses = [new() { ErrorCode = error }] }] },
+            _ => new HeartbeatResponse(),
+        });
+        return broker;
+    }
+}

@@ -9,6 +9,11 @@ internal static class MoveCommands
     private static readonly Option<string?> To = new("--to") { Description = "The new home region (default: the region with the most complete mirror)", CustomParser = RegionNames.Read };
     private static readonly string[] Columns = ["TENANT", "TOPIC", "FROM", "TO", "STATE", "TOOK", "MISSING"];
 
+    private static readonly Option<bool> WithClients = new("--clients")
+    {
+        Description = "Also send the region's running applications to other regions, until `fed clients switch --back --from REGION`",
+    };
+
     /// <summary>With the evidence for the offsets that may be missing.</summary>
     private const string MovesPath = "/v1/moves?evidence=true";
 
@@ -64,9 +69,10 @@ internal static class MoveCommands
         var region = new Argument<string>("region") { Description = "The region to move all homes out of", CustomParser = RegionNames.Read };
         return new Command(
             "drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay")
-            { region, To }.WithMoveOptions()
-            .Does((client, parsed, format, cancel) => MoveAsync(
+            { region, To, WithClients }.WithMoveOptions()
+            .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
+                parsed,
                 new MoveBody { From = parsed.GetValue(region), To = parsed.GetValue(To) }.With(parsed),
                 format,
                 cancel));
@@ -83,10 +89,11 @@ internal static class MoveCommands
         };
         return new Command("failover", "Makes other regions the home of a lost region's topics. A region that still answers hands them over without loss.")
             {
-                region, cluster, To, acceptLoss, PlanCommand.Build(),
+                region, cluster, To, acceptLoss, WithClients, PlanCommand.Build(),
             }
-            .Does((client, parsed, format, cancel) => MoveAsync(
+            .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
+                parsed,
                 new MoveBody { From = parsed.GetValue(region), Cluster = parsed.GetValue(cluster), To = parsed.GetValue(To), Failover = true, AcceptLoss = parsed.GetValue(acceptLoss) },
                 format,
                 cancel));
@@ -132,6 +139,10 @@ internal static class MoveCommands
                 return code;
             });
     }
+
+    private static Task<int> LeaveAsync(ControlClient client, ParseResult parsed, MoveBody body, string format, CancellationToken cancel) =>
+        parsed.GetValue(WithClients)
+            ? Clients.SwitchRun.WithHomesAsync(client, body, parsed, format, cancel) : MoveAsync(client, body, format, cancel);
 
     /// <summary>`fed moves close`.</summary>
     private static Command BuildClose()

@@ -129,9 +129,10 @@ internal sealed class GatewayListener
         }
     }
 
-    /// <summary>Closes the connections whose tenant has got another cluster, or whose producer hangs since then.</summary>
+    /// <summary>Closes the connections that have got another cluster or region, or whose producer hangs since then.</summary>
     public void CloseMoved() => _server.CloseWhere(static handler =>
-        (handler as TenantConnection ?? (handler as SignInConnection)?.Inner) is { } one && (one.HasMoved() || one.Producer.IsStalled));
+        (handler as TenantConnection ?? (handler as SignInConnection)?.Inner) is { } one
+        && (one.HasMoved() || one.Producer.IsStalled || (one.Route.Sweep() && !one.Software.IsOwn())));
 
     public Task StopAsync(TimeSpan drain) => _server.StopAsync(drain);
 

@@ -119,6 +119,9 @@ public sealed class GatewayNode : IAsyncDisposable
 
     private void Start()
     {
+        // A change of the routes must not find the list of listeners half filled.
+        using var starting = _gate.EnterScope();
+        _services.Routes.Start();
         if (Options.Bind is { } bind)
         {
             _listeners.Add(GatewayListener.Open(_services, bind));

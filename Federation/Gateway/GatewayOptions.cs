@@ -138,6 +138,9 @@ public sealed record GatewayOptions
     /// <summary>Gets a tenant and the bytes that were forwarded for it to another region, after compression. Null: not counted.</summary>
     public Action<string, long>? CountLinkBytes { get; init; }
 
+    /// <summary>The gateways of another region, including stopped ones, for clients that are sent there.</summary>
+    internal Func<RegionId, IReadOnlyList<GatewayPeer>> GatewaysOf { get; init; } = _ => [];
+
     /// <summary>The link through which the gateway reaches this cluster; null: it connects directly.</summary>
     internal HomeLink? Link { get; init; }
 

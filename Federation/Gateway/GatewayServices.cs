@@ -58,6 +58,9 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     /// <summary>The other gateways of the region.</summary>
     public PeerWatch Peers { get; } = new(options);
 
+    /// <summary>The regions to which clients are sent. The gateway's start creates it.</summary>
+    public Steering.RouteWatch Routes => field ??= new(options, Homes, CloseMoved);
+
     /// <summary>Notes in the control ledger who uses the tenants.</summary>
     public LastUses LastUses { get; } = new(options);
 
@@ -80,9 +83,10 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
         var account = Directory.Find(tenant.Name) ?? new(tenant);
         var secret = account.SecretOf(options.Secret);
         var view = new TenantView(
-            new TenantNames(tenant, name => RegionalNameOf(tenant, name)), clusterId ?? TenantView.ClusterIdOf(secret.Span, tenant), options.NodeId, host, port, options.Region);
+            NamesIn(options.Region, tenant), clusterId ?? TenantView.ClusterIdOf(secret.Span, tenant),
+            options.NodeId, host, port, options.Region);
         var topicIds = _topicIds.GetOrAdd((tenant.Name, account.Incarnation), _ => new TopicIdTable(new TopicIdCipher(secret.Span, tenant)));
-        return new Tenant(view, topicIds, options.IsFederated, options.HomeOfCopy, Peers, listener)
+        return new Tenant(view, topicIds, options.IsFederated, options.HomeOfCopy, this, listener)
         {
             Incarnation = account.Incarnation,
             Applications = Applications.Of(tenant.Name, account.Incarnation),
@@ -98,15 +102,18 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     public void ForgetTopicIds(string tenant, int incarnation) => _topicIds.TryRemove((tenant, incarnation), out _);
 
     /// <summary>
-    /// The other name of a tenant's topic in this region: the regional name for a plain name, or the plain name for a regional one. Null for a topic with one
+    /// The other name of a tenant's topic in a region: the regional name for a plain name, or the plain name for a regional one. Null for a topic with one
     /// name.
     /// </summary>
-    public string? OtherNameOf(TenantId tenant, string name) =>
-        RegionalNameOf(tenant, name) ?? (options.Directory is { } directory ? ActiveActiveTopic.WholeOf(directory.Image, tenant, name) : null);
+    public string? OtherNameOf(TenantId tenant, RegionId region, string name) => RegionalNameOf(tenant, region, name)
+        ?? (options.Directory is { } directory ? ActiveActiveTopic.WholeOf(directory.Image, tenant, name) : null);
 
-    /// <summary>The regional name of an active-active topic in this region, by its plain name; null for every other name.</summary>
-    private string? RegionalNameOf(TenantId tenant, string name) =>
-        options.Directory is { } directory ? ActiveActiveTopic.NameIn(options.Region, directory.Image, tenant, name) : null;
+    /// <summary>The names that a tenant's clients have in a region.</summary>
+    public TenantNames NamesIn(RegionId region, TenantId tenant) => new(tenant, name => RegionalNameOf(tenant, region, name));
+
+    /// <summary>The regional name of an active-active topic in a region, by its plain name; null for every other name.</summary>
+    private string? RegionalNameOf(TenantId tenant, RegionId region, string name) =>
+        options.Directory is { } directory ? ActiveActiveTopic.NameIn(region, directory.Image, tenant, name) : null;
 
     public async ValueTask DisposeAsync()
     {
@@ -114,6 +121,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
         Schemas.Dispose();
         PasswordClusters.Dispose();
         await LastUses.DisposeAsync().ConfigureAwait(false);
+        await Routes.DisposeAsync().ConfigureAwait(false);
         await Peers.DisposeAsync().ConfigureAwait(false);
         await clusters.DisposeAsync().ConfigureAwait(false);
         await Homes.DisposeAsync().ConfigureAwait(false);

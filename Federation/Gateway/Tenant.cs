@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
@@ -13,8 +14,10 @@ namespace Federation.Gateway;
 
 /// <summary>A tenant at one listener, with the tables that translate its requests and answers. Thread-safe.</summary>
 internal sealed class Tenant(
-    TenantView view, TopicIdTable topicIds, Func<string, bool> isFederated, Func<string, RegionId?> homeOfCopy, PeerWatch peers, string listener)
+    TenantView view, TopicIdTable topicIds, Func<string, bool> isFederated, Func<string, RegionId?> homeOfCopy, GatewayServices services,
+    string listener)
 {
+    private ImmutableDictionary<RegionId, Tenant> _elsewhere = ImmutableDictionary<RegionId, Tenant>.Empty;
     private volatile Gateways? _gateways;
 
     public TenantView View => view;
@@ -68,17 +71,40 @@ internal sealed class Tenant(
     {
         get
         {
-            var serving = peers.Serving;
+            if (view.Region != services.Options.Region)
+            {
+                return new(Names.Tenant.Name, Own, AtListener(services.Routes.GatewaysOf(view.Region.Name)?.Named ?? []), isLeaving: true);
+            }
+
+            var serving = services.Peers.Serving;
             if (_gateways is not { } known || !ReferenceEquals(known.Serving, serving))
             {
-                var others = serving.Peers.Where(peer => peer.Listeners.ContainsKey(listener))
-                    .Select(peer => new VirtualBroker(peer.NodeId, peer.Listeners[listener].Host, peer.Listeners[listener].Port));
-                _gateways = known = new(serving, new VirtualBrokers(view.Names.Tenant.Name, new(view.NodeId, view.Host, view.Port), others, serving.IsLeaving));
+                _gateways = known = new(serving, new(Names.Tenant.Name, Own, AtListener(serving.Peers), serving.IsLeaving));
             }
 
             return known.Brokers;
         }
     }
+
+    private VirtualBroker Own => new(view.NodeId, view.Host, view.Port);
+
+    /// <summary>The gateways of a standby region that clients should learn. See <see cref="Steering.RegionGateways.IsListed"/>.</summary>
+    public IEnumerable<VirtualBroker> StandbysIn(string region, bool wasLeft) => region == services.Options.Region.Name
+        ? AtListener(services.Peers.Serving.Peers).Append(Own)
+        : AtListener(services.Routes.GatewaysOf(region) is { } gateways && gateways.IsListed(wasLeft) ? gateways.Named : []);
+
+    /// <summary>The tenant as the gateways of another region show it. It shares the memory of this one.</summary>
+    public Tenant In(RegionId region) => ImmutableInterlocked.GetOrAdd(ref _elsewhere, region, _ =>
+    {
+        FederatedTopic? Find(string name) => services.Options.Directory?.Image.Topics.GetValueOrDefault(name);
+        return new(
+            view with { Names = services.NamesIn(region, Names.Tenant), Region = region }, topicIds, name => Find(name)?.IsIn(region) == true,
+            name => Find(name) is { } topic && topic.Mirrors.Contains(region) ? topic.Home : null, services, listener)
+        {
+            Incarnation = Incarnation, ProducerIds = ProducerIds, Refusals = Refusals,
+            Requests = Requests, Answers = Answers, Fetches = Fetches,
+        };
+    });
 
     /// <summary>Whether a topic of the cluster belongs to the tenant and is federated.</summary>
     public bool IsFederated(string clusterName) => view.Names.Owns(clusterName) && isFederated(clusterName);
@@ -91,6 +117,9 @@ internal sealed class Tenant(
 
     /// <summary>The home of a topic of the cluster, if the topic belongs to the tenant and this region mirrors it; else null.</summary>
     public RegionId? HomeOfCopy(string clusterName) => view.Names.Owns(clusterName) ? homeOfCopy(clusterName) : null;
+
+    private IEnumerable<VirtualBroker> AtListener(IEnumerable<GatewayPeer> peers) => peers.Where(peer => peer.Listeners.ContainsKey(listener))
+        .Select(peer => new VirtualBroker(peer.NodeId, peer.Listeners[listener].Host, peer.Listeners[listener].Port));
 
     private sealed record Gateways(ServingGateways Serving, VirtualBrokers Brokers);
 }

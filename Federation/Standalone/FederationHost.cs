@@ -178,6 +178,7 @@ public sealed class FederationHost : IAsyncDisposable
             Clock = clock,
             Loggers = loggers,
             Traces = traces,
+            OwnRegions = _options.Regions,
             HoldsFeatureLevel = _options.HoldsFeatureLevel,
             MaxRoundTrip = _options.MaxRoundTrip,
             Demo = _options.IsDemo ? new(_regions) : null,

@@ -7,5 +7,6 @@ internal static class ClientCommands
 {
     public static Command Build() => new("clients", "Shows the connected applications, and sends them to another region.")
     {
+        SwitchCommands.BuildSwitch(), SwitchCommands.BuildStandby(), SwitchCommands.BuildFollow(), SwitchCommands.BuildRules(),
     };
 }

@@ -89,6 +89,7 @@ public sealed class RegionHttp : IAsyncDisposable
         Importing.ImportEndpoint.Map(app, options.Control);
         Removal.RemovalEndpoints.Map(app, options);
         MoveEndpoints.Map(app, options.Control);
+        Clients.SwitchEndpoints.Map(app, options.Control);
         GroupEndpoints.Map(app, options.Control, options.Clock);
         DeadLetters.DeadLetterEndpoints.Map(app, options.Control);
         Quotas.QuotaEndpoints.Map(app, options);

@@ -118,6 +118,10 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
             }
         }
 
+        var pinned = next.Switches.Except(ClientRouting.Of(machine.Image, tenant).Routes.Switches)
+            .Where(rule => wish is ClientWish.Back && rule is { IsReturn: false, Principal: not null });
+        Notes.AddRange(pinned.Select(static rule => $"{rule.Principal} had groups in several regions, so all gateways keep sending it to "
+            + $"{rule.To}. Stop its consumers of other regions, and then repeat --back"));
         Notes.AddRange(ways.Select(static way => way.From).Distinct().Where(from => SkipsUnreachable && _failures.ContainsKey(from))
             .Select(static from => $"{from} does not answer, so its groups continue at the last commits that have arrived"));
     }

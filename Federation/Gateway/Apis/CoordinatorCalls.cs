@@ -9,7 +9,7 @@ namespace Federation.Gateway.Apis;
 internal static class CoordinatorCalls
 {
     // Every cluster that a region may use supports this version.
-    private const short FindCoordinatorVersion = 4;
+    public const short FindCoordinatorVersion = 4;
     private const sbyte TransactionKey = 1;
 
     /// <summary>The coordinator, or null if it is unknown. In a cluster with one broker, that broker. Any broker refuses the empty key.</summary>

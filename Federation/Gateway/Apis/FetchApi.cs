@@ -1,6 +1,7 @@
 using Federation.Core.Fetching;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
+using Federation.Gateway.Steering;
 using Kernel;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -19,6 +20,9 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 {
     /// <summary>Every fetch may return this much: the default of max.partition.fetch.bytes in Kafka's consumers.</summary>
     private const long MinFetchBytes = 1024 * 1024;
+
+    /// <summary>Clients accept an answer without partitions only as that of a broker that throttles them (KIP-219).</summary>
+    public static FetchResponse Nothing() => new() { ThrottleTimeMs = 1 };
 
     protected override ValueTask<Answer> ServeAsync(GatewayRequest r, FetchRequest request)
     {
@@ -137,7 +141,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             throw;
         }
 
-        return r.Write(response, reply is null ? [] : [reply]);
+        return r.Write(LeaveStep.PausesReads(r) ? Nothing() : response, reply is null ? [] : [reply]);
     }
 
     private async ValueTask<Answer> GatherAsync(GatewayRequest r, FetchRequest request)
@@ -174,6 +178,6 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             throw;
         }
 
-        return r.Write(response, [.. replies]);
+        return r.Write(LeaveStep.PausesReads(r) ? Nothing() : response, [.. replies]);
     }
 }

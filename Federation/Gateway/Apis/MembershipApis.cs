@@ -48,6 +48,15 @@ internal sealed class HeartbeatApi : CoordinatorApi<HeartbeatRequest, HeartbeatR
 
     protected override short ErrorOf(HeartbeatResponse response) => response.ErrorCode;
 
+    /// <summary>A member that has to leave its region commits before it joins again.</summary>
+    protected override void Change(GatewayRequest r, HeartbeatRequest request, HeartbeatResponse response)
+    {
+        if (response.ErrorCode == 0 && Steering.LeaveStep.Leaves(r, r.Tenant.Names.ToTenant(request.GroupId)))
+        {
+            response.ErrorCode = (short)ErrorCode.RebalanceInProgress;
+        }
+    }
+
     protected override HeartbeatResponse Refused(GatewayRequest r, HeartbeatRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
 }
 

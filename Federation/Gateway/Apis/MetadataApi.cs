@@ -32,6 +32,9 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         request.TopicPrefix = isAll ? r.Tenant.Names.Prefix : null;
         var kept = NewTopics.RulesOf(r);
         request.AllowAutoTopicCreation &= !TopicPolicies.LimitNewTopics(r) && !r.Connection.Moves.IsHeld && kept?.IsAutomatic != false;
+
+        // A topic that has stayed in the client's own region must not get an empty twin here.
+        request.AllowAutoTopicCreation &= r.Connection.Route.Place is not { IsGuest: true };
         var internals = TakeInternal(request);
 
         // If no topic is left, a request of version 0 asks for all topics.
@@ -70,7 +73,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         HideFilling(r, answer);
         r.ToTenant(answer);
-        r.Brokers.Spread(answer, r.ListedBrokers);
+        NameGateways(r, answer);
         if (internals is not null)
         {
             answer.Topics.AddRange(internals);
@@ -89,8 +92,20 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             Brokers = [new() { NodeId = r.Tenant.View.NodeId, Host = r.Tenant.View.Host, Port = r.Tenant.View.Port, Rack = r.Tenant.View.Region.Name }],
             Topics = (request.Topics ?? []).ConvertAll(topic => new TopicAnswer { Name = topic.Name, TopicId = topic.TopicId, ErrorCode = (short)error }),
         };
-        r.Brokers.Spread(answer, r.ListedBrokers);
+        NameGateways(r, answer);
         return answer;
+    }
+
+    /// <summary>Those of a standby region lead nothing. The client asks them when its own region does not answer.</summary>
+    private static void NameGateways(GatewayRequest r, MetadataResponse answer)
+    {
+        r.Brokers.Spread(answer, r.ListedBrokers);
+        if (r.Connection.Route.Place is { Spare: { } spare } place && place.Region == r.Tenant.View.Region.Name && answer.Brokers.Count > 0
+            && Steering.AwayStep.IsRouted(r.Connection, r.Header))
+        {
+            answer.Brokers.AddRange(r.Tenant.StandbysIn(spare, place.HasLeftSpare).Select(
+                one => new MetadataResponse.MetadataResponseBroker { NodeId = one.NodeId, Host = one.Host, Port = one.Port, Rack = spare }));
+        }
     }
 
     /// <summary>A new mirror on Apache Kafka has empty records until it has reached its home's log start.</summary>

@@ -30,7 +30,8 @@ internal sealed class OffsetCommitApi : CoordinatorApi<OffsetCommitRequest, Offs
         }
     }
 
-    protected override void Change(GatewayRequest r, OffsetCommitRequest request, OffsetCommitResponse response) => ForMembers(r.Connection.Moves.Arrival, request, response);
+    protected override void Change(GatewayRequest r, OffsetCommitRequest request, OffsetCommitResponse response) =>
+        ForMembers(r.Arrival, request, response);
 
     protected override string CoordinatorKey(OffsetCommitRequest request) => request.GroupId;
 

@@ -1,3 +1,5 @@
+using Federation.Core.Clients;
+using Federation.Gateway.Connections;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Topic = Protocol.Wire.Messages.OffsetForLeaderEpochRequest.OffsetForLeaderTopic;
@@ -35,6 +37,26 @@ internal sealed class OffsetForLeaderEpochApi
     protected override bool HasMoved(TopicAnswer answer) => answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode));
 
     protected override void AddPartitions(TopicAnswer into, TopicAnswer more) => into.Partitions.AddRange(more.Partitions);
+
+    protected override void Clean(GatewayRequest r, OffsetForLeaderEpochResponse response)
+    {
+        if (r.Connection.Route.Place is not { } place)
+        {
+            return;
+        }
+
+        foreach (var topic in response.Topics)
+        {
+            var known = r.Connection.Image!.Topics.GetValueOrDefault(topic.Topic);
+            foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
+            {
+                if (ClientEpochs.EndOfForeignEpoch(place.Routing, known, partition.Partition) is { } end)
+                {
+                    (partition.LeaderEpoch, partition.EndOffset) = (Math.Max(0, partition.LeaderEpoch), end);
+                }
+            }
+        }
+    }
 
     protected override void Merge(OffsetForLeaderEpochResponse into, OffsetForLeaderEpochResponse part) =>
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);

@@ -78,6 +78,19 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
 
     public short Version => header.ApiVersion;
 
+    /// <summary>The version that brokers get. Another region's cluster may lack the one that this gateway has offered.</summary>
+    public short UpstreamVersion => Key switch
+    {
+        ApiKey.Metadata when IsTooNew => RequestRoutes.MetadataVersion,
+        ApiKey.FindCoordinator when IsTooNew => CoordinatorCalls.FindCoordinatorVersion,
+        _ => Version,
+    };
+
+    /// <summary>How the client's leader epochs and members are translated.</summary>
+    public Core.TenantMoves.Arrival Arrival => connection.Moves.ArrivalOf(connection.Route.Place?.Routing);
+
+    private bool IsTooNew => Cluster.Apis?.Serves(header.ApiKey, Version) == false;
+
     /// <summary>The request without its header. Valid until <see cref="ReleaseFrame"/>.</summary>
     public ReadOnlyMemory<byte> Body => body;
 
@@ -146,6 +159,13 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
         // Each request releases the frame once.
         frame.Retain();
         return new(connection, api, header, frame, part) { Closed = Closed, Parts = parts };
+    }
+
+    /// <summary>The same request for the counterpart of its connection.</summary>
+    public GatewayRequest For(TenantConnection other)
+    {
+        frame.Retain();
+        return new(other, api, header, frame, body) { Closed = Closed, Counted = Counted, Throttle = Throttle };
     }
 
     /// <summary>Reads the request, which has the tenant's names. Its bytes are slices of the frame. Throws <see cref="WireFormatException"/>.</summary>

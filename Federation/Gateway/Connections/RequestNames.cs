@@ -13,7 +13,7 @@ internal static class RequestNames
     /// <param name="protocolType">The group's protocol type, if the request does not have it.</param>
     public static void ToCluster(this GatewayRequest r, IWireMessage request, int nodeId = ToClusterVisitor.NoBroker, string? protocolType = null)
     {
-        MovedEpochs.ToCluster(r.Connection.Moves.Arrival, request);
+        MovedEpochs.ToCluster(r.Arrival, request);
         request.Visit(new ToClusterVisitor(r.Connection.View, r.Key, nodeId, r.Tenant.TopicIds.ToCluster, protocolType, r.UnknownBrokers, r.Brokers, r.Cluster.Routes), r.Version);
     }
 
@@ -22,7 +22,7 @@ internal static class RequestNames
     /// <param name="said">Whether the request has this word. Error messages may then repeat it.</param>
     public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null)
     {
-        MovedEpochs.ToTenant(r.Connection.Moves.Arrival, answer);
+        MovedEpochs.ToTenant(r.Arrival, answer);
         answer.Visit(new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant, protocolType, said, r.UnknownBrokers), r.Version);
     }
 

@@ -14,7 +14,7 @@ namespace Federation.Gateway.Connections;
 internal static class RequestRoutes
 {
     // Every cluster that a region may use supports this version.
-    private const short MetadataVersion = 12;
+    public const short MetadataVersion = 12;
 
     /// <summary>
     /// Sends a request, which has the cluster's names, to a broker. Null: the broker cannot be reached, and nothing was sent. Throws <see cref="IOException"/>
@@ -23,7 +23,7 @@ internal static class RequestRoutes
     /// <param name="reservedBytes">The largest possible size of the answer, if that is much; else 0.</param>
     public static ValueTask<UpstreamReply<TResponse>?> AskAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage request, long reservedBytes = 0)
         where TResponse : class, IWireMessage<TResponse>, new() =>
-        SendAsync<TResponse>(r.Connection.Link(broker), new UpstreamRequest(r.Key, r.Version, r.Header.ClientId, request, r.Frame, reservedBytes));
+        SendAsync<TResponse>(r.Connection.Link(broker), new(r.Key, r.UpstreamVersion, r.Header.ClientId, request, r.Frame, reservedBytes));
 
     /// <summary>Like <see cref="AskAsync"/>, for information that the gateway itself needs before it can forward the client's request.</summary>
     public static ValueTask<UpstreamReply<TResponse>?> AskFirstAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage question, short version)

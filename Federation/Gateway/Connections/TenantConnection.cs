@@ -8,6 +8,7 @@ using Federation.Gateway.Apis;
 using Federation.Gateway.Applications;
 using Federation.Gateway.Pipeline;
 using Federation.Gateway.Quotas;
+using Federation.Gateway.Steering;
 using Federation.Gateway.Subscriptions;
 using Federation.Gateway.Upstream;
 using Kernel.Ids;
@@ -25,8 +26,10 @@ namespace Federation.Gateway.Connections;
 /// </summary>
 /// <param name="principal">The client's principal within the tenant.</param>
 /// <param name="signsIn">True if the client signed in; false on the open listener.</param>
+/// <param name="away">Set if this is the counterpart of a connection for another region's cluster (<see cref="AwayStep"/>).</param>
 internal sealed class TenantConnection(
-    AcceptedConnection accepted, Tenant tenant, string principal, GatewayServices services, bool signsIn = false) : IConnectionHandler
+    AcceptedConnection accepted, Tenant tenant, string principal, GatewayServices services, bool signsIn = false,
+    (TenantConnection Owner, UpstreamCluster Cluster)? away = null) : IConnectionHandler
 {
     /// <summary>Kafka's principal for clients of a listener without authentication.</summary>
     public const string Anonymous = "ANONYMOUS";
@@ -38,7 +41,8 @@ internal sealed class TenantConnection(
 
     private readonly Dictionary<(RegionId Region, int NodeId), UpstreamLink> _links = [];
     private readonly Lock _gate = new();
-    private readonly IConnectionQuota? _quota = services.Options.Quotas?.Open(new(tenant.Names.Tenant, principal, accepted.Remote.Address, accepted.Id));
+    private readonly IConnectionQuota? _quota = away is { Owner: var owner } ? owner._quota
+        : services.Options.Quotas?.Open(new(tenant.Names.Tenant, principal, accepted.Remote.Address, accepted.Id));
 
     // For each kind of use: the last one that was noted, with its day.
     private readonly (int Day, string? Name)[] _uses = new (int, string?)[(int)UseKind.Commit + 1];
@@ -76,16 +80,19 @@ internal sealed class TenantConnection(
     public TenantView View { get; } = tenant.View with { Names = tenant.Names.ForConnection() };
 
     /// <summary>See <see cref="GatewayServices.OtherNameOf"/>.</summary>
-    public string? OtherNameOf(string topic) => services.OtherNameOf(tenant.Names.Tenant, topic);
+    public string? OtherNameOf(string topic) => services.OtherNameOf(tenant.Names.Tenant, tenant.View.Region, topic);
 
     /// <summary>The names by which the client writes to active-active topics.</summary>
     public WrittenNames WrittenNames => LazyInitializer.EnsureInitialized(ref field, static () => new());
 
     /// <summary>The tenant's cluster when the client connected. If that changes, the connection is closed: all its state is about this cluster's brokers.</summary>
-    public UpstreamCluster Cluster { get; } = services.Clusters.Of(tenant.Names.Tenant.Name);
+    public UpstreamCluster Cluster { get; } = away?.Cluster ?? services.Clusters.Of(tenant.Names.Tenant.Name);
 
     /// <summary>The tenant's moves between clusters. They are read after <see cref="Cluster"/>, so they are not older.</summary>
-    public ConnectionMoves Moves { get; } = new(services.Options, tenant.Names.Tenant.Name);
+    public ConnectionMoves Moves { get; } = new(services.Options, tenant.View.Region, tenant.Names.Tenant.Name);
+
+    /// <summary>Which region serves the client.</summary>
+    public ConnectionRoute Route => field ?? Interlocked.CompareExchange(ref field, away?.Owner.Route ?? NewRoute(), null) ?? field;
 
     /// <summary>The only tenant of <see cref="Cluster"/>, which is read first; null if that is not imported.</summary>
     private string? Owner { get; } = services.Clusters.Members.Of(tenant.Names.Tenant.Name).Address.ImportedTenant?.Name;
@@ -198,7 +205,8 @@ internal sealed class TenantConnection(
             return new(Refuse($"tenant {TenantName} has no cluster here: the region's default cluster was imported as tenant {owner}"));
         }
 
-        if (Cluster.Apis is not { } apis)
+        var isAway = Route.Place is { IsAway: true } && AwayStep.IsRouted(this, header);
+        if ((Cluster.Apis ?? (isAway ? ApiVersionTable.Known : null)) is not { } apis)
         {
             return HandleWhenReachedAsync(frame, header.ApiKey == (short)ApiKey.Produce, closed);
         }
@@ -231,7 +239,7 @@ internal sealed class TenantConnection(
             }
         }
 
-        var hasMoved = services.Clusters.Of(TenantName) != Cluster;
+        var hasMoved = (away is null ? services.Clusters.Of(TenantName) : Homes.Find(View.Region, TenantName)) != Cluster;
         _placements = hasMoved ? before : now;
         return hasMoved;
     }
@@ -255,8 +263,12 @@ internal sealed class TenantConnection(
 
         Fetches.Close();
         Budget.Close();
-        _quota?.Close();
         Use.Close();
+        if (away is null)
+        {
+            Route.Close();
+            _quota?.Close();
+        }
     }
 
     /// <summary>The connection's own connection to a broker. Throws <see cref="IOException"/> when the client is gone.</summary>
@@ -336,6 +348,9 @@ internal sealed class TenantConnection(
 
         return await HandleAsync(frame, closed).ConfigureAwait(false);
     }
+
+    private ConnectionRoute NewRoute() => new(services, TenantName, principal, (region, cluster) =>
+        new(accepted, tenant.In(region), principal, services, signsIn, (this, cluster)) { Software = Software });
 
     private ProduceOrder.Request ReceiveWrite()
     {

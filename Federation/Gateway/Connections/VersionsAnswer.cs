@@ -42,7 +42,7 @@ internal static class VersionsAnswer
 
             // At start, the port is open shortly before the cluster is reached. So wait: if the connection were closed, clients would think that the port
             // speaks another protocol.
-            ApiVersionTable? Known() => cluster is null ? services.Clusters.Apis : cluster.Apis;
+            ApiVersionTable? Known() => (cluster is null ? services.Clusters.Apis : cluster.Apis) ?? services.Routes.Apis;
             if (Known() is null)
             {
                 await (cluster?.ReachAsync(closed).AsTask() ?? services.Clusters.ReachAsync(closed)).ConfigureAwait(false);

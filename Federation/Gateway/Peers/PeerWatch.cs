@@ -31,7 +31,6 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ShortestInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(1);
 
     /// <summary>A busy gateway may answer late. It counts as stopped only after it has left this many requests in a row unanswered.</summary>
     private const int MaxUnanswered = 3;
@@ -41,6 +40,8 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
     private readonly Lock _gate = new();
     private volatile ServingGateways _serving = ServingGateways.Alone;
     private Task _loop = Task.CompletedTask;
+
+    public TimeSpan AnswerLimit { get; init; } = TimeSpan.FromSeconds(1);
 
     public ServingGateways Serving => _serving;
 

@@ -3,7 +3,6 @@ using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
 using Protocol.Transport;
 using Protocol.Wire;
-using Protocol.Wire.Messages;
 
 namespace Federation.Gateway.Pipeline;
 
@@ -35,11 +34,10 @@ internal sealed class MoveStep(IRequestStep next) : IRequestStep
         or ApiKey.WriteTxnMarkers or ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions or ApiKey.DeleteRecords or ApiKey.AlterConfigs
         or ApiKey.IncrementalAlterConfigs or ApiKey.AlterPartitionReassignments;
 
-    /// <summary>Clients accept an answer without partitions only as that of a broker that throttles them (KIP-219).</summary>
     private static async ValueTask<Answer> FetchNothingAsync(GatewayRequest r)
     {
         await r.Connection.Moves.WhileAsync(static moves => moves.AreReadsPaused, EmptyFetch, r.Closed).ConfigureAwait(false);
-        return r.Write(new FetchResponse { ThrottleTimeMs = 1 });
+        return r.Write(Apis.FetchApi.Nothing());
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

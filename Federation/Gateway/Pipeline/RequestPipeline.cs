@@ -1,4 +1,5 @@
 using Federation.Gateway.Connections;
+using Federation.Gateway.Steering;
 using Protocol.Transport;
 
 namespace Federation.Gateway.Pipeline;
@@ -18,8 +19,8 @@ internal interface IRequestStep
 /// </summary>
 internal static class RequestPipeline
 {
-    public static IRequestStep First { get; } = new MemoryStep(new QuotaStep(new LongMetadataStep(new LookUpStep(
-        new AclStep(new PolicyStep(new ApplicationStep(new MoveStep(new ApiStep()))))))));
+    public static IRequestStep First { get; } = new MemoryStep(new QuotaStep(new AwayStep(new LongMetadataStep(new LookUpStep(
+        new AclStep(new PolicyStep(new LeaveStep(new ApplicationStep(new MoveStep(new ApiStep()))))))))));
 
     private sealed class ApiStep : IRequestStep
     {

@@ -90,8 +90,8 @@ internal sealed class HomeConnections(GatewayOptions options, GatewayMetrics met
         var address = further is not null && link is null ? members.AddressOrNone(entry)
             : MemberClusters.WithNames(options.Cluster with { Bootstrap = new PresentAddresses(() => options.ClusterOf(region)) }, entry);
         var timeout = new RoundTrip(options.MaxRoundTrip).Scale(options.UpstreamTimeout);
-        var cluster = new UpstreamCluster(
-            options with { Region = region, Cluster = address, Link = link, FurtherCluster = further, UpstreamTimeout = timeout }, metrics);
+        var there = options with { Region = region, RegionSlot = Image.SlotOf(entry), Cluster = address, FurtherCluster = further };
+        var cluster = new UpstreamCluster(there with { Link = link, UpstreamTimeout = timeout }, metrics);
         cluster.Start();
         return new(entry, cluster, link);
     }

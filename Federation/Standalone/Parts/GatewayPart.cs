@@ -71,7 +71,8 @@ internal sealed class GatewayPart : IRegionPart
             Clusters = context.Clusters,
             Secret = context.Federation.Secret,
             NodeId = NodeIdOf(context.Slot, role.Number),
-            Peers = context.Federation.IsAcrossMachines ? () => PeersOf(context, role.Number) : null,
+            Peers = context.Federation.IsAcrossMachines ? () => PeersOf(context, region, except: role.Number) : null,
+            GatewaysOf = other => PeersOf(context, other, except: null),
             ListenerName = open?.Name ?? "",
             IsFederated = name => ledger.Image.Topics.TryGetValue(name, out var topic) && (topic.Home == region || topic.Mirrors.Contains(region)),
             HomeOfCopy = name => ledger.Image.Topics.TryGetValue(name, out var topic) && topic.Mirrors.Contains(region) ? topic.Home : null,
@@ -110,13 +111,11 @@ internal sealed class GatewayPart : IRegionPart
             : null;
 
     /// <summary>The entries with which this process announces its gateway to the other gateways of the region; none if it runs no gateway.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> AnnouncementOf(RegionOptions region)
-    {
-        if (region.Gateways is not [var gateway, ..])
-        {
-            return [];
-        }
+    public static IEnumerable<KeyValuePair<string, string>> AnnouncementOf(RegionOptions region) =>
+        region.Gateways is [var gateway, ..] ? AddressesOf(gateway).Entries : [];
 
+    private static GatewayAddresses AddressesOf(GatewayRole gateway)
+    {
         var (listener, scheme) = gateway.Listeners.Select(static listener => (Listener: listener, Scheme: SchemeOf(listener))).MinBy(static way => way.Scheme switch
         {
             GatewayPeer.Plaintext => 0,
@@ -126,7 +125,7 @@ internal sealed class GatewayPart : IRegionPart
         return new GatewayAddresses(
             gateway.Number,
             $"{scheme}://{listener.InsideAddress ?? listener.Address}",
-            gateway.Listeners.SelectMany(AddressesOf).ToImmutableSortedDictionary(StringComparer.Ordinal)).Entries;
+            gateway.Listeners.SelectMany(AddressesOf).ToImmutableSortedDictionary(StringComparer.Ordinal));
     }
 
     /// <summary>The names under which the gateways of this process announce their listeners.</summary>
@@ -173,16 +172,20 @@ internal sealed class GatewayPart : IRegionPart
     /// <summary>The id of a gateway as a broker that clients see.</summary>
     private static int NodeIdOf(int slot, int number) => slot + 1 + (number * NodeIdsPerNumber);
 
-    private static IReadOnlyList<GatewayPeer> PeersOf(RegionContext context, int number)
+    private static IReadOnlyList<GatewayPeer> PeersOf(RegionContext context, RegionId region, int? except)
     {
         var peers = new List<GatewayPeer>();
-        foreach (var gateway in GatewayAddresses.Of(context.Ledger.Image, context.Region).Where(gateway => gateway.Number != number))
+        var image = context.Ledger.Image;
+        var gateways = context.Federation.IsAcrossMachines ? GatewayAddresses.Of(image, region)
+            : context.Federation.OwnRegions.Where(one => one.Region == region).SelectMany(static one => one.Gateways).Select(AddressesOf);
+        var slot = region == context.Region ? context.Slot : image.Regions.GetValueOrDefault(region.Name);
+        foreach (var gateway in gateways.Where(gateway => gateway.Number != except))
         {
             if (Uri.TryCreate(gateway.Check, UriKind.Absolute, out var check))
             {
                 var listeners = gateway.Listeners.Select(static listener => (Name: listener.Key, EndPoint: Address.Parse(listener.Value)))
                     .Where(static listener => listener.EndPoint is not null).ToDictionary(static listener => listener.Name, static listener => listener.EndPoint!, StringComparer.Ordinal);
-                peers.Add(new(NodeIdOf(context.Slot, gateway.Number), check, listeners));
+                peers.Add(new(NodeIdOf(slot, gateway.Number), check, listeners));
             }
         }
 

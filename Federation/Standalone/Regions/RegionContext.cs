@@ -76,6 +76,9 @@ public sealed record FederationContext
 
     public required ILoggerFactory Loggers { get; init; }
 
+    /// <summary>The regions that this process runs, or runs a part of.</summary>
+    internal IReadOnlyList<RegionOptions> OwnRegions { get; init; } = [];
+
     /// <inheritdoc cref="FederationOptions.HoldsFeatureLevel"/>
     internal bool HoldsFeatureLevel { get; init; }
 

@@ -1,0 +1,115 @@
+using System.CommandLine;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli.Clients;
+
+/// <summary>One change of the rules for clients. It names what would not follow before it changes anything.</summary>
+/// <param name="format">Null if the command prints something else, so that the result goes to standard error.</param>
+internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, ParseResult parsed, string? format)
+{
+    public const string Path = "/v1/clients/rules";
+
+    private const int MaxNotes = 30;
+
+    private readonly HashSet<string> _said = [];
+
+    private TextWriter Error => parsed.InvocationConfiguration.Error;
+
+    /// <summary>Moves the homes out of a region, and then its clients.</summary>
+    public static async Task<int> WithHomesAsync(
+        ControlClient client, MoveBody move, ParseResult parsed, string format, CancellationToken cancel)
+    {
+        var body = new ClientRuleBody("switch")
+        {
+            From = move.From, Cluster = move.Cluster, To = move.To, Force = move.Failover, SkipUnreachable = move.AcceptLoss,
+        };
+        var run = new SwitchRun(client, body, parsed, format: null);
+        if (!move.Failover)
+        {
+            await run.SendAsync(body with { DryRun = true }, cancel).ConfigureAwait(false);
+        }
+
+        var code = ExitCode.Ok;
+        try
+        {
+            code = await MoveCommands.MoveAsync(client, move, format, cancel).ConfigureAwait(false);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            // A region can have clients without having homes.
+            run.Say(e.Message);
+        }
+
+        var switched = run.Print(await run.SendAsync(body, cancel).ConfigureAwait(false));
+        return code == ExitCode.Ok ? switched : code;
+    }
+
+    public async Task<int> RunAsync(CancellationToken cancel)
+    {
+        var plan = await SendAsync(body with { DryRun = true }, cancel).ConfigureAwait(false);
+        var isOver = body.DryRun || Array.TrueForAll(plan.Switches, static one => one.State == "refused");
+        return Print(isOver ? plan : await SendAsync(body, cancel).ConfigureAwait(false));
+    }
+
+    private static string StateOf(SwitchResource change, SwitchedClient one) => (change.State, one) switch
+    {
+        (_, { Obstacles: [var first, ..] }) => $"cannot follow: {first}",
+        ("done", { HasArrived: true }) => "followed",
+        ("done", _) => "not seen there yet",
+        _ => "would follow",
+    };
+
+    private async Task<SwitchList> SendAsync(ClientRuleBody sent, CancellationToken cancel)
+    {
+        var (list, _) = await client.PostAsync(Path, sent, SwitchJson.Default.ClientRuleBody, SwitchJson.Default.SwitchList, cancel)
+            .ConfigureAwait(false);
+        foreach (var change in list.Switches)
+        {
+            var obstacles = change.Clients.SelectMany(static one => one.Obstacles.Select(why => $"{one.Principal} would not follow: {why}"));
+            List<string> notes = [.. obstacles.Distinct(), .. change.Notes];
+            notes.Take(MaxNotes).ToList().ForEach(note => Say($"{change.Tenant}: {note}"));
+            if (notes.Count > MaxNotes)
+            {
+                Say($"{change.Tenant}: and {notes.Count - MaxNotes} more, which `-o json` shows");
+            }
+        }
+
+        return list;
+    }
+
+    private int Print(SwitchList list)
+    {
+        var rows = list.Switches.SelectMany(static change => change.Clients.Select(
+            one => new[] { change.Tenant, one.Principal, one.ClientId, one.From, one.To, StateOf(change, one) })).ToList();
+        if (rows.Count > 0 || format == Output.Json)
+        {
+            Output.Print(
+                list, SwitchJson.Default.SwitchList, format ?? Output.Table, ["TENANT", "PRINCIPAL", "CLIENT", "FROM", "TO", "STATE"], rows,
+                format is null ? Error : parsed.InvocationConfiguration.Output);
+        }
+
+        Output.SayIfEmpty(parsed, list.Switches, $"No tenant has clients to send {(body.Action == "back" ? "back to" : "from")} {body.From}.");
+        foreach (var (tenant, state, reason, _, _) in list.Switches)
+        {
+            Say(state switch
+            {
+                "refused" => $"fed: the clients of {tenant} stay where they are: {reason}",
+                "planned" => $"{tenant}: this would work. Nothing was changed",
+                "running" => $"{tenant}: the switch continues; `fed clients rules --tenant {tenant}` shows its result",
+                _ => $"{tenant}: done; `fed clients rules --tenant {tenant}` shows what applies now",
+            });
+        }
+
+        bool Has(string state) => Array.Exists(list.Switches, one => one.State == state);
+        var unfinished = Has("running") ? ExitCode.Partial : ExitCode.Ok;
+        return Has("refused") ? ExitCode.Conflict : unfinished;
+    }
+
+    private void Say(string text)
+    {
+        if (_said.Add(text))
+        {
+            Error.WriteLine(text);
+        }
+    }
+}

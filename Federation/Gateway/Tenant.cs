@@ -101,7 +101,7 @@ internal sealed class Tenant(
             view with { Names = services.NamesIn(region, Names.Tenant), Region = region }, topicIds, name => Find(name)?.IsIn(region) == true,
             name => Find(name) is { } topic && topic.Mirrors.Contains(region) ? topic.Home : null, services, listener)
         {
-            Incarnation = Incarnation, ProducerIds = ProducerIds, Refusals = Refusals,
+            Incarnation = Incarnation, ProducerIds = ProducerIds, Refusals = Refusals, Applications = Applications,
             Requests = Requests, Answers = Answers, Fetches = Fetches,
         };
     });

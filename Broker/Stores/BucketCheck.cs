@@ -25,7 +25,7 @@ public static class BucketCheck
         if (owner is null || owner == clusterId)
         {
             await TestAsync(store, cancel).ConfigureAwait(false);
-            owner ??= await store.ReplaceAsync(MarkKey, MarkOf(clusterId), version: null, cancel).ConfigureAwait(false) is not null ? clusterId
+            owner ??= await ReplaceAsync(store, MarkKey, MarkOf(clusterId), null, cancel).ConfigureAwait(false) is not null ? clusterId
                 : await OwnerAsync(store, cancel).ConfigureAwait(false) ?? throw new IOException("the store does not return an object that it has");
         }
 
@@ -43,6 +43,19 @@ public static class BucketCheck
 
     /// <summary>Makes the bucket this cluster's. The brokers of the former owner stop writing to it at their next check.</summary>
     public static Task TakeOverAsync(IObjectStore store, string clusterId, CancellationToken cancel) => store.PutAsync(MarkKey, MarkOf(clusterId), cancel);
+
+    /// <summary>For the check, a write that another broker has overtaken is the same as a refused one.</summary>
+    private static async Task<string?> ReplaceAsync(IObjectStore store, string key, byte[] bytes, string? version, CancellationToken cancel)
+    {
+        try
+        {
+            return await store.ReplaceAsync(key, bytes, version, cancel).ConfigureAwait(false);
+        }
+        catch (OvertakenWriteException)
+        {
+            return null;
+        }
+    }
 
     private static byte[] MarkOf(string clusterId) => Encoding.ASCII.GetBytes($"{clusterId}\n");
 
@@ -79,6 +92,7 @@ public static class BucketCheck
 
         async Task<string?> VersionAsync() => (await store.GetAsync(ProbeKey, cancel).ConfigureAwait(false))?.Version;
 
-        Task<string?> WriteAsync(string? expected) => store.ReplaceAsync(ProbeKey, Encoding.ASCII.GetBytes($"{ProbeText}{Guid.NewGuid():N}\n"), expected, cancel);
+        Task<string?> WriteAsync(string? expected) =>
+            ReplaceAsync(store, ProbeKey, Encoding.ASCII.GetBytes($"{ProbeText}{Guid.NewGuid():N}\n"), expected, cancel);
     }
 }

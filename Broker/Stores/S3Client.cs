@@ -44,7 +44,7 @@ internal sealed class S3Client : IDisposable
             {
                 return await request(new(_client.Value, mayHaveEffect, more => late.CancelAfter(LimitFor(more)), both.Token)).ConfigureAwait(false);
             }
-            catch (Exception e)
+            catch (Exception e) when (e is not OvertakenWriteException)
             {
                 // The SDK has no common type for its failures: a damaged answer can cause any exception of its parsers.
                 cancel.ThrowIfCancellationRequested();

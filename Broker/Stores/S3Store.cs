@@ -71,7 +71,7 @@ internal sealed class S3Store(BucketLocation location, Clock clock) : IObjectSto
 
             // The condition may have failed because of an earlier attempt whose answer was lost.
             return await GetAsync(key, attempt).ConfigureAwait(false) is { } present && content.Span.SequenceEqual(present.Content) ? present.Version
-                : throw new InvalidDataException("the answer to a write was lost, and another broker has changed the object since");
+                : throw new OvertakenWriteException(location);
         },
         cancel);
 

@@ -55,8 +55,23 @@ public sealed class S3StoreTests(SharedSeaweed seaweed) : ObjectStoreContract, I
         using var other = await OpenAsync();
         proxy.BeforeLoss = () => other.PutAsync("manifest", Bytes("theirs"), Cancel);
         proxy.Faults.Enqueue(Fault.LoseAnswer);
-        Assert.Contains("was lost", await FailureAsync(() => store.ReplaceAsync("manifest", Bytes("ours"), version: null, Cancel)), StringComparison.Ordinal);
+        var failure = await Assert.ThrowsAsync<OvertakenWriteException>(() => store.ReplaceAsync("manifest", Bytes("ours"), null, Cancel));
+        Assert.Contains("was lost", failure.Message, StringComparison.Ordinal);
         Assert.Equal("theirs", Text(await store.GetAsync("manifest", Cancel)));
+    }
+
+    [Fact]
+    public async Task A_check_passes_if_another_brokers_check_follows_a_write_whose_answer_was_lost()
+    {
+        await using var proxy = await FaultyProxy.StartAsync((await seaweed.Server).Endpoint);
+        using var store = LocationAt(proxy.Endpoint).Open(Clock.System);
+        using var other = await OpenAsync();
+        proxy.BeforeLoss = () => BucketCheck.RunAsync(other, "eu", Cancel);
+
+        // The check reads its two objects before its first write.
+        Array.ForEach([Fault.None, Fault.None, Fault.LoseAnswer], proxy.Faults.Enqueue);
+        await BucketCheck.RunAsync(store, "eu", Cancel);
+        Assert.Equal("eu", await BucketCheck.OwnerAsync(store, Cancel));
     }
 
     [Fact]

@@ -1,0 +1,173 @@
+using System.Buffers;
+using System.Text.Json;
+using Federation.Control.Quorum;
+using Federation.Core.Clients;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Kernel.Ids;
+using Tests.Unit.Homes;
+using static Tests.Unit.Homes.OrdersLedger;
+
+namespace Tests.Unit.Switches;
+
+/// <summary>Switches and failovers of shop, which reads orders in eu as the group g. The fields are what the regions answer.</summary>
+public sealed class ClientChangesTests
+{
+    private static readonly ClientWish ToUs = new ClientWish.Switch(null, "eu", "us");
+
+    private readonly OrdersLedger _ledger = new();
+    private readonly MachineDriver _driver = new(default);
+    private readonly List<PlacedClient> _clients = [ClientRoutesTests.Client("shop", "eu", "g")];
+    private readonly Dictionary<string, bool> _groups = [];
+    private string? _behind;
+    private string[] _silent = [];
+    private RegionId? _down;
+
+    public ClientChangesTests() => _ = new ClientChanges(_driver.Machine);
+
+    private ClientRouting Routing => ClientRouting.Of(_ledger.Image, "demo");
+
+    private string Serving => Routing.Routes.RegionOf("shop", "eu");
+
+    [Theory]
+    [InlineData("gateway", "has not confirmed")]
+    [InlineData("offset", "lacks the last commit of group g")]
+    [InlineData("records", "lacks records")]
+    public void A_switch_waits_for_each_condition_and_is_given_up_without_it(string behind, string reason)
+    {
+        _behind = behind;
+        var request = Ask(ToUs);
+        Assert.True(Routing.IsLeaving("shop", "eu"));
+        Run(40);
+        Assert.Contains(reason, request.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Equal(("eu", null), (Serving, Routing.Change));
+
+        Ask(ToUs);
+        _behind = null;
+        Run(2);
+        Assert.Equal("us", Serving);
+    }
+
+    [Theory]
+    [InlineData(false, "us")]
+    [InlineData(true, "eu")]
+    public void Late_members_are_removed_unless_a_silent_gateway_could_take_them_again(bool isSilent, string serving)
+    {
+        (_groups["demo.g"], _silent) = (true, isSilent ? ["eu-2"] : []);
+        Ask(ToUs);
+        Run(7);
+        Assert.Equal("eu", Serving);
+        Run(40);
+        Assert.Equal((serving, isSilent ? null : "g"), (Serving, Routing.Removed?.Single()));
+    }
+
+    [Fact]
+    public void The_groups_of_other_principals_keep_running()
+    {
+        _clients.Add(ClientRoutesTests.Client("billing", "eu", "other"));
+        _groups["demo.other"] = true;
+        Ask(new ClientWish.Switch("shop", null, "us"));
+        Assert.Equal("us", Serving);
+        Assert.Empty(_driver.Calls.OfType<RemoveMembers>());
+    }
+
+    [Fact]
+    public void A_refused_switch_changes_nothing()
+    {
+        void Refused(ClientWish wish, string reason) => Assert.Contains(reason, Ask(wish).Refusal!.Message, StringComparison.Ordinal);
+        Refused(new ClientWish.Switch(null, null, "mars"), "is not a region");
+        Refused(new ClientWish.Switch("shpo", null, "us"), "has no credential");
+        Refused(new ClientWish.Back(null, null), "has no such switch");
+        Refused(new ClientWish.Standby(null, "us", "eu"), "shop runs in eu");
+        _clients.Add(new("eu", _clients[0].Client with { Principal = "billing", WrittenTopics = ["local"] }));
+        Refused(new ClientWish.Switch("shop", null, "us"), "group g would run in two regions");
+        Refused(ToUs, "topic local has no mirror in us");
+        _down = Us;
+        Refused(ToUs, "us cannot take clients");
+        _down = Eu;
+        Refused(ToUs, "--skip-unreachable");
+        Assert.Same(ClientRouting.None, Routing);
+    }
+
+    [Fact]
+    public void Each_switch_shows_higher_epochs_and_the_way_back_ends_by_itself()
+    {
+        Ask(ToUs);
+        Assert.True(Routing.ShiftOf("us") > HomeEpochs.FirstLeaderEpochOf(2));
+        Ask(new ClientWish.Back(null, null));
+        Assert.True(Routing.ShiftOf("eu") > Routing.ShiftOf("us") + HomeEpochs.FirstLeaderEpochOf(2));
+        Assert.Equal("eu", Routing.Routes.RegionOf("shop", "us"));
+        Run(61);
+        Assert.Empty(Routing.Routes.Switches);
+    }
+
+    [Theory]
+    [InlineData("nothing", "eu")]
+    [InlineData("follow", "ap")]
+    [InlineData("standby", "us")]
+    public void A_failover_takes_clients_along_only_if_an_operator_has_asked_for_it(string rule, string serving)
+    {
+        Ask(rule == "standby" ? new ClientWish.Standby(null, "eu", "us") : new ClientWish.Follow(rule == "follow"));
+        _ledger.FailOver(Ap, [0, 0]);
+        Run(600);
+        Assert.Equal((serving, false), (Serving, Routing.IsRecent));
+    }
+
+    [Fact]
+    public void No_gateway_keeps_sending_clients_to_a_lost_region()
+    {
+        Ask(new ClientWish.Switch(null, null, "eu"));
+        _ledger.FailOver(Ap, [0, 0]);
+        Assert.Equal("ap", Routing.Routes.RegionOf("shop", "us"));
+    }
+
+    [Fact]
+    public void A_standby_cannot_be_removed_from_its_tenant_or_the_federation()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        var reply = _ledger.Do(new FederationCommand.ChangeTenant("demo", ["eu", "ap"], null));
+        Assert.Contains("gateways name us", reply.Message, StringComparison.Ordinal);
+        Assert.Equal(reply.Message, _ledger.Do(new FederationCommand.RemoveRegion("us", [], false)).Message);
+    }
+
+    [Fact]
+    public void Records_and_snapshots_keep_the_routes()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        _behind = "offset";
+        Ask(ToUs);
+        var (codec, record, image) = (new ControlCodec(), new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
+        codec.WriteRecord(record, new FederationRecord.ClientsRouted("demo", Routing));
+        codec.WriteImage(image, _ledger.Image);
+        var read = (FederationRecord.ClientsRouted)codec.ReadRecord(record.WrittenSpan);
+        Assert.Equal(ControlCodec.Guarantees, codec.LevelOf(read));
+        Assert.All(
+            [read.Routing, ClientRouting.Of(codec.ReadImage(image.WrittenSpan), "demo")],
+            copy => Assert.Equal(JsonSerializer.Serialize(Routing), JsonSerializer.Serialize(copy)));
+    }
+
+    private ClientRequest Ask(ClientWish wish)
+    {
+        var plan = new ClientPlan(_driver.Machine, "demo", wish);
+        var request = new ClientRequest(_driver.Machine, plan);
+        _driver.Machine.Start(plan.Read().Concat(request.Run(TimeSpan.FromMinutes(1))));
+        Run(2);
+        return request;
+    }
+
+    private void Run(int seconds) => _driver.Run(_ledger, seconds, call => call switch
+    {
+        RegionCall.Execute execute => _ledger.Do(execute.Command),
+        ReadTenantFacts read when read.Region == _down => new RegionFailure("down"),
+        ReadTenantFacts read => new TenantFacts(read.Region == Eu ? _groups : [], new Dictionary<string, int>()),
+        ReadClients read => new RegionClients(
+            [.. _clients.Where(one => one.Region == read.Region.Name).Select(static one => one.Client)],
+            _behind == "gateway" ? 0 : _ledger.Image.Version, _silent, ["clients"]),
+        RemoveMembers remove => _groups.Remove(remove.Group),
+        ReadGroupOffsets read => new RegionOffset[] { new("g", new("demo.orders", 0), At(read.Region, "offset"), false, false) },
+        RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, null, 1, [At(read.Region, "records"), 0]) },
+        _ => null,
+    });
+
+    private long At(RegionId? region, string what) => region == Us && _behind == what ? 9 : 10;
+}

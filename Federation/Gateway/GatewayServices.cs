@@ -102,8 +102,8 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     public void ForgetTopicIds(string tenant, int incarnation) => _topicIds.TryRemove((tenant, incarnation), out _);
 
     /// <summary>
-    /// The other name of a tenant's topic in a region: the regional name for a plain name, or the plain name for a regional one. Null for a topic with one
-    /// name.
+    /// The other name of a tenant's topic in a region: the regional name for a plain name, or the plain name for a regional one.
+    /// Null for a topic with one name.
     /// </summary>
     public string? OtherNameOf(TenantId tenant, RegionId region, string name) => RegionalNameOf(tenant, region, name)
         ?? (options.Directory is { } directory ? ActiveActiveTopic.WholeOf(directory.Image, tenant, name) : null);

@@ -98,7 +98,8 @@ internal sealed class Tenant(
     {
         FederatedTopic? Find(string name) => services.Options.Directory?.Image.Topics.GetValueOrDefault(name);
         return new(
-            view with { Names = services.NamesIn(region, Names.Tenant), Region = region }, topicIds, name => Find(name)?.IsIn(region) == true,
+            view with { Names = services.NamesIn(region, Names.Tenant), Region = region }, topicIds,
+            name => Find(name)?.IsIn(region) == true,
             name => Find(name) is { } topic && topic.Mirrors.Contains(region) ? topic.Home : null, services, listener)
         {
             Incarnation = Incarnation, ProducerIds = ProducerIds, Refusals = Refusals, Applications = Applications,
@@ -118,7 +119,8 @@ internal sealed class Tenant(
     /// <summary>The home of a topic of the cluster, if the topic belongs to the tenant and this region mirrors it; else null.</summary>
     public RegionId? HomeOfCopy(string clusterName) => view.Names.Owns(clusterName) ? homeOfCopy(clusterName) : null;
 
-    private IEnumerable<VirtualBroker> AtListener(IEnumerable<GatewayPeer> peers) => peers.Where(peer => peer.Listeners.ContainsKey(listener))
+    private IEnumerable<VirtualBroker> AtListener(IEnumerable<GatewayPeer> peers) => peers
+        .Where(peer => peer.Listeners.ContainsKey(listener))
         .Select(peer => new VirtualBroker(peer.NodeId, peer.Listeners[listener].Host, peer.Listeners[listener].Port));
 
     private sealed record Gateways(ServingGateways Serving, VirtualBrokers Brokers);

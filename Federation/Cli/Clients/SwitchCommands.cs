@@ -21,7 +21,7 @@ internal static class SwitchCommands
         {
             Description = "Take the clients of a region that does not answer. Its groups continue at the last commits that have arrived",
         };
-        var wait = Tenants.TenantMoveCommands.Time("--commit-wait", "How long members of groups may take to commit and leave (default: 10s)");
+        var wait = Tenants.TenantMoveCommands.Time("--commit-wait", "How long consumers may take to commit and leave (default: 10s)");
         return new Command("switch", "Sends running applications to another region, without a restart")
             { Tenant, to, back, Principal, from, except, wait, force, skip, DryRun }
             .Does((client, parsed, format, cancel) =>
@@ -64,7 +64,7 @@ internal static class SwitchCommands
     public static Command BuildFollow()
     {
         var mode = new Argument<string>("mode") { Description = "on or off" }.OneOf("on", "off");
-        return new Command("follow", "Lets gateways that have lost their cluster send applications to the new home's region after a failover")
+        return new Command("follow", "Lets gateways that have lost their cluster send clients to the new home's region after a failover")
             { mode, Tenant }
             .Does((client, parsed, format, cancel) =>
             {

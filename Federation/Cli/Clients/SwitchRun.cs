@@ -65,7 +65,8 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
             .ConfigureAwait(false);
         foreach (var change in list.Switches)
         {
-            var obstacles = change.Clients.SelectMany(static one => one.Obstacles.Select(why => $"{one.Principal} would not follow: {why}"));
+            var obstacles = change.Clients
+                .SelectMany(static one => one.Obstacles.Select(why => $"{one.Principal} would not follow: {why}"));
             List<string> notes = [.. obstacles.Distinct(), .. change.Notes];
             notes.Take(MaxNotes).ToList().ForEach(note => Say($"{change.Tenant}: {note}"));
             if (notes.Count > MaxNotes)
@@ -88,7 +89,7 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
                 format is null ? Error : parsed.InvocationConfiguration.Output);
         }
 
-        Output.SayIfEmpty(parsed, list.Switches, $"No tenant has clients to send {(body.Action == "back" ? "back to" : "from")} {body.From}.");
+        Output.SayIfEmpty(parsed, list.Switches, $"No clients go {(body.Action == "back" ? "back to" : "from")} {body.From}.");
         foreach (var (tenant, state, reason, _, _) in list.Switches)
         {
             Say(state switch

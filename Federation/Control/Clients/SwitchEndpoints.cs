@@ -48,7 +48,8 @@ internal static class SwitchEndpoints
         var (request, effects) = (new SwitchRequest(body), control.Moves.Effects);
         request.Check(effects.Ledger.Image);
         await RegionDriver.RunAsync(request.Run, effects, effects.Clock, cancel).ConfigureAwait(false);
-        if (body.Tenant is not null && request.Results[0].Refusal is { } refusal && !(body.DryRun && refusal.Error == FederationError.Conflict))
+        if (body.Tenant is not null && request.Results[0].Refusal is { } refusal
+            && !(body.DryRun && refusal.Error == FederationError.Conflict))
         {
             throw RefusedException.Of(refusal);
         }

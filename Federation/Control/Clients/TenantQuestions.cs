@@ -24,7 +24,8 @@ internal static class TenantQuestions
             return new TenantFacts(
                 occupied,
                 metadata.Topics.Where(topic => IsOwn(topic.Name)).ToDictionary(
-                    static topic => topic.Name!, static topic => topic.Partitions.Select(static p => p.LeaderEpoch).DefaultIfEmpty().Min()));
+                    static topic => topic.Name!,
+                    static topic => topic.Partitions.Select(static p => p.LeaderEpoch).DefaultIfEmpty().Min()));
         },
         cancel);
 

@@ -10,7 +10,7 @@ namespace Federation.Core.Clients;
 /// </summary>
 internal sealed class ClientChanges
 {
-    /// <summary>How long clients may take to follow a planned change. Gateways close their idle connections, so most take seconds.</summary>
+    /// <summary>How long clients may take to follow a planned change. Gateways close idle connections, so most take seconds.</summary>
     public static readonly TimeSpan Arrival = TimeSpan.FromMinutes(1);
 
     /// <summary>The same after a loss, which clients notice only through their timeouts.</summary>
@@ -67,8 +67,8 @@ internal sealed class ClientChanges
         yield return all;
         List<string> removed = [.. ways.SelectMany(static way => way.Removed).Distinct().Take(MaxNamedGroups)];
         var shifts = ways.ConvertAll(static way => way.Shift);
-        yield return new Execute(
-            new FederationCommand.EndClientChange(tenant, routing.Number, all.Failure?.Message, shifts, removed.Count > 0 ? removed : null));
+        yield return new Execute(new FederationCommand.EndClientChange(
+            tenant, routing.Number, all.Failure?.Message, shifts, removed.Count > 0 ? removed : null));
     }
 
     private IEnumerable<RegionCall> Settle(string tenant, ClientRouting routing)

@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
 
@@ -10,6 +11,18 @@ namespace Federation.Core.Clients;
 /// </summary>
 internal static class ClientEpochs
 {
+    /// <summary>What the switches that a ledger's backup lacks may have added. It is enough for dozens.</summary>
+    private const long UnknownShift = 1 << 24;
+
+    /// <summary>The tenants of a ledger from a backup. A switch that it has caught has long ended.</summary>
+    public static TenantDirectory AfterRestore(FederationImage image) =>
+        image.Tenants.Tenants.Values.Where(static account => account.Clients is not null).Aggregate(image.Tenants, (tenants, account) =>
+        {
+            var shift = account.Clients!.Shifts.Select(static one => one.Shift).DefaultIfEmpty().Max() + UnknownShift;
+            var shifts = image.Regions.Keys.Select(region => new RegionShift(region, shift));
+            return tenants.With(account with { Clients = account.Clients with { Change = null, Shifts = [.. shifts] } });
+        });
+
     /// <summary>The shift with which a region shows higher epochs than the one from which its clients come can have shown.</summary>
     /// <param name="lowest">The lowest leader epoch of each topic in the new region, by its name there; null if they are not known.</param>
     public static RegionShift Needed(

@@ -45,7 +45,7 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
     public IEnumerable<RegionCall> Read()
     {
         var (image, routing) = (machine.Image, ClientRouting.Of(machine.Image, tenant));
-        var homes = image.TopicsOf(new TenantId(tenant)).Where(static topic => !topic.IsSchemaLog).ToLookup(static topic => topic.Home.Name);
+        var homes = image.TopicsOf(new TenantId(tenant)).Where(static topic => !topic.IsSchemaLog).ToLookup(static one => one.Home.Name);
         var regions = ClientRules.RegionsOf(image, tenant).OrderByDescending(region => homes[region].Count()).ToList();
         if (wish.Named.OfType<string>().Except(regions).FirstOrDefault() is { } foreign)
         {
@@ -106,15 +106,17 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         foreach (var (from, to) in wish is ClientWish.Switch ? ways.FindAll(way => _answers.ContainsKey(way.From)) : [])
         {
             var topics = _answers[from].Facts.Epochs.Keys.Order(StringComparer.Ordinal).Select(static one => QualifiedName.Parse(one).Name);
-            Notes.AddRange(topics.Select(topic => FollowCheck.WhyStays(machine.Image, tenant, topic, new(to))).OfType<string>().Except(Notes));
+            var staying = topics.Select(topic => FollowCheck.WhyStays(machine.Image, tenant, topic, new(to))).OfType<string>();
+            Notes.AddRange(staying.Except(Notes));
         }
 
         foreach (var same in clients.GroupBy(static one => one.Client.Principal, static one => one.Region))
         {
-            if (same.Distinct().Count() > 1 && Moving.Exists(one => one.Client.Principal == same.Key) && next.OriginOf(same.Key) is { } origin)
+            if (same.Distinct().Count() > 1 && Moving.Exists(one => one.Client.Principal == same.Key)
+                && next.OriginOf(same.Key) is { } origin)
             {
-                Notes.Add($"gateways cannot tell the clients of {same.Key} in {string.Join(" and ", same.Distinct())} apart, so --back sends "
-                    + $"all of them to {origin.Region}. Give each region's applications their own credential");
+                Notes.Add($"gateways cannot tell the clients of {same.Key} in {string.Join(" and ", same.Distinct())} apart, so --back "
+                    + $"sends all of them to {origin.Region}. Give each region's applications their own credential");
             }
         }
 
@@ -132,13 +134,15 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
     private FederationReply? WhyInvalid(ClientRoutes before, ClientRoutes next, List<PlacedClient> clients)
     {
         var whose = wish.Principal is null ? $"tenant {tenant}" : $"principal {wish.Principal}";
-        var isKnown = IsForced || before.Principals().Contains(wish.Principal) || clients.Exists(one => one.Client.Principal == wish.Principal)
+        var isKnown = IsForced || before.Principals().Contains(wish.Principal)
+            || clients.Exists(one => one.Client.Principal == wish.Principal)
             || machine.Image.Tenants.Find(tenant)?.Credentials.Values.Any(credential => credential.Principal == wish.Principal) == true;
         var (error, why) = wish switch
         {
             _ when !isKnown => (FederationError.NotFound, $"{whose} has no credential and is not connected. --force sets the rule anyway"),
             ClientWish.Back back when !before.Switches.Any(back.Ends) => (FederationError.NotFound, $"{whose} has no such switch"),
-            ClientWish.Standby { Spare: null } when next.Standbys == before.Standbys => (FederationError.NotFound, $"{whose} has no standby"),
+            ClientWish.Standby { Spare: null } when next.Standbys == before.Standbys =>
+                (FederationError.NotFound, $"{whose} has no standby"),
             ClientWish.Switch one when one.From == one.To => (FederationError.Invalid, $"{one.To} is both the old and the new region"),
             ClientWish.Standby when next.Standbys.Any(static rule => rule.Region == rule.Standby) =>
                 (FederationError.Invalid, "a region cannot be its own standby"),
@@ -170,7 +174,7 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         var groups = clients.SelectMany(static one => one.Client.Groups.Select(group => (Key: (one.Region, Group: group), one.Client)))
             .Where(use => machine.Image.BundleOfId(tenant, use.Key.Group) is null)
             .GroupBy(static use => use.Key, static use => use.Client.Principal);
-        return groups.FirstOrDefault(same => same.DistinctBy(principal => next.RegionOf(principal, same.Key.Region)).Count() > 1) is { } split
+        return groups.FirstOrDefault(same => same.DistinctBy(who => next.RegionOf(who, same.Key.Region)).Count() > 1) is { } split
             ? $"group {split.Key.Group} would run in two regions, because it has members of {string.Join(" and ", split.Distinct())}"
             : null;
     }

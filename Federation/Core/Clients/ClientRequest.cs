@@ -54,8 +54,8 @@ internal sealed class ClientRequest(RegionMachine machine, ClientPlan plan)
         var (end, version) = (machine.Now + limit, machine.Image.Version);
         while (Result is not null && machine.Now < end)
         {
-            var reads = plan.Reached.Select(region => new ReadClients(new(region), plan.Tenant) { Limit = end - machine.Now, MayFail = true })
-                .ToList();
+            var reads = plan.Reached
+                .Select(region => new ReadClients(new(region), plan.Tenant) { Limit = end - machine.Now, MayFail = true }).ToList();
             yield return All.Calls(reads);
             reads.RemoveAll(static read => read.Failure is not null);
             var served = reads.SelectMany(static read => read.Result.Applications.Where(static client => client.Connections > 0)

@@ -126,7 +126,7 @@ internal sealed class LeavingMembers
             });
     }
 
-    /// <summary>A member of a share group does not confirm its assignment. It has until its next heartbeat to acknowledge records.</summary>
+    /// <summary>A share consumer does not confirm its assignment. It has until its next heartbeat to acknowledge records.</summary>
     private MemberStep Beat(ShareGroupHeartbeatRequest beat)
     {
         if (_emptied.Add((beat.GroupId, beat.MemberId)))

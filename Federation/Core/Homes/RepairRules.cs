@@ -21,8 +21,12 @@ public static class RepairRules
     /// The ledger to continue with after a restore from a backup. The homes stay as they are, but the next move of each topic leaves out some fencing epochs. Deleted topics get
     /// a reserved epoch too, which shows that their names may be in use again. So may those of deleted tenants.
     /// </summary>
-    public static FederationImage AfterRestore(FederationImage image) => TenantMoves.TenantMoveRules.AfterRestore(
-        image with { Topics = AfterRestore(image.Topics), Leaving = AfterRestore(image.Leaving), Tenants = Tenancy.Accounts.TenantRules.AfterRestore(image.Tenants) });
+    public static FederationImage AfterRestore(FederationImage image) => TenantMoves.TenantMoveRules.AfterRestore(image with
+    {
+        Topics = AfterRestore(image.Topics),
+        Leaving = AfterRestore(image.Leaving),
+        Tenants = Tenancy.Accounts.TenantRules.AfterRestore(Clients.ClientEpochs.AfterRestore(image)),
+    });
 
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>
     /// <param name="region">The region that checks.</param>

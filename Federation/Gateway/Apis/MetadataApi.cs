@@ -103,8 +103,8 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         if (r.Connection.Route.Place is { Spare: { } spare } place && place.Region == r.Tenant.View.Region.Name && answer.Brokers.Count > 0
             && Steering.AwayStep.IsRouted(r.Connection, r.Header))
         {
-            answer.Brokers.AddRange(r.Tenant.StandbysIn(spare, place.HasLeftSpare).Select(
-                one => new MetadataResponse.MetadataResponseBroker { NodeId = one.NodeId, Host = one.Host, Port = one.Port, Rack = spare }));
+            answer.Brokers.AddRange(r.Tenant.StandbysIn(spare, place.HasLeftSpare).Select(one =>
+                new MetadataResponse.MetadataResponseBroker { NodeId = one.NodeId, Host = one.Host, Port = one.Port, Rack = spare }));
         }
     }
 

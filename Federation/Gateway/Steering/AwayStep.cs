@@ -51,7 +51,7 @@ internal sealed class AwayStep(IRequestStep next) : IRequestStep
         };
     }
 
-    /// <summary>A fetch within a session names only the partitions that have changed, so the client has to send all of them again.</summary>
+    /// <summary>A fetch within a session names only the partitions that have changed, so the client has to send all again.</summary>
     private static Answer RefuseAsLeader(GatewayRequest r, string region) =>
         r.Key == ApiKey.Fetch && !ClientFetches.IsFull(r.Read<FetchRequest>())
             ? r.Write(new FetchResponse { ErrorCode = (short)ErrorCode.FetchSessionIdNotFound })

@@ -114,7 +114,7 @@ internal sealed class RouteWatch(GatewayOptions options, HomeClusters homes, Act
     private bool ReadRoutes(FederationImage image)
     {
         List<(string Tenant, ClientRouting Routing)> routed =
-            [.. image.Tenants.Tenants.Where(static one => one.Value.Clients is not null).Select(static one => (one.Key, one.Value.Clients!))];
+            [.. image.Tenants.Tenants.Where(static one => one.Value.Clients is not null).Select(one => (one.Key, one.Value.Clients!))];
         if (routed.SequenceEqual(_routed))
         {
             return false;

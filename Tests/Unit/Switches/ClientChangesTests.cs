@@ -114,6 +114,28 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_restored_ledger_shows_higher_epochs_than_the_switches_that_it_lacks()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        var backup = _ledger.Image;
+        Ask(ToUs);
+        Assert.True(ClientRouting.Of(RepairRules.AfterRestore(backup), "demo").ShiftOf("eu") > Routing.ShiftOf("us"));
+    }
+
+    [Fact]
+    public void Where_records_have_other_epochs_the_ledger_says_what_a_loss_has_truncated()
+    {
+        long? End() => ClientEpochs.EndOfForeignEpoch(Routing, _ledger.Orders with { IsRebuilt = true }, partition: 1);
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        Assert.Equal(long.MaxValue, End());
+        _ledger.FailOver(Us, [5, 7]);
+        Assert.Equal(7, End());
+        Assert.Null(ClientEpochs.EndOfForeignEpoch(Routing, _ledger.Orders, partition: 1));
+        Run(400);
+        Assert.Null(End());
+    }
+
+    [Fact]
     public void No_gateway_keeps_sending_clients_to_a_lost_region()
     {
         Ask(new ClientWish.Switch(null, null, "eu"));

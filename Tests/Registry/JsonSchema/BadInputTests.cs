@@ -221,7 +221,8 @@ public class BadInputTests
     [InlineData("""{"type":"number","multipleOf":DIGITS}""", """{"type":"number","multipleOf":1NUMBER}""", false)]
     public void What_is_long_is_paid_for_each_time(string one, string other, bool isCheap)
     {
-        string Filled(string text, int i) => text.Replace("LONG", new string('n', 400_000), StringComparison.Ordinal)
+        var longName = new string('n', 400_000);
+        string Filled(string text, int i) => text.Replace("LONG", longName, StringComparison.Ordinal)
             .Replace("DIGITS", "1" + new string('7', 990), StringComparison.Ordinal).Replace("NUMBER", i.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
         var members = string.Join(',', Enumerable.Range(0, isCheap ? 2 : 8000).Select(i => Filled(other.Replace("LONGER", "x", StringComparison.Ordinal), i)));
         var findings = SchemaCase.Language.Compare(

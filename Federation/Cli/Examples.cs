@@ -98,6 +98,8 @@ internal static class Examples
         "fed credential import --tenant legacy --file passwords.txt",
         "fed credential import billing shop --tenant legacy --from-cluster",
         "fed client-config --for java --region us app.json > client.properties",
+        "fed client-config --for librdkafka --region eu --standby us app.json",
+        "fed clients list --tenant acme --to us",
         "fed acl add --tenant acme --principal app --operation read --topic orders- --prefixed",
         "fed acl add --tenant acme --principal app --operation read --group billing",
         "fed acl remove --tenant acme --principal app --operation read --group billing",

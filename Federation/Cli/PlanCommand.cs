@@ -1,4 +1,6 @@
 using System.CommandLine;
+using Federation.Cli.Clients;
+using Federation.Cli.Records;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
@@ -32,6 +34,19 @@ internal static class PlanCommand
         t.Tenant, t.Topic, t.To ?? "none: no writes", t.To is null ? "-" : t.Records < 0 ? "unknown" : $"{t.Records}", t.LagMs < 0 ? "-" : $"{t.LagMs} ms",
     ];
 
+    private static string Forecast(ApplicationResource one)
+    {
+        var outcome = one.FollowsLoss switch
+        {
+            "yes" => "would follow without a restart",
+            "cluster" => "would follow if only the cluster is lost",
+            "no" => "would not follow",
+            _ => "may not follow by itself",
+        };
+        var reasons = ClientListCommand.ReasonsOf(one);
+        return $"Client {one.ClientId} of {one.Principal} in tenant {one.Tenant} {outcome}{(reasons.Length > 0 ? ": " : "")}{reasons}.";
+    }
+
     private static void Explain(FailoverPlan plan)
     {
         foreach (var group in plan.Groups)
@@ -41,12 +56,18 @@ internal static class PlanCommand
                 : $"Group {group.Group} would read {group.Records} records of {group.Tenant}.{group.Topic} again, and those that it has read since its last commit.");
         }
 
-        if (plan.Clients.Length > 0)
+        foreach (var line in (plan.Applications ?? []).Select(Forecast).Distinct())
         {
-            Output.Say($"Clients of {plan.Region}'s gateways can only continue if their bootstrap.servers also names another region:");
+            Output.Say(TerminalText.Of(line));
         }
 
-        foreach (var clients in plan.Clients)
+        var staying = Array.FindAll(plan.Clients, static clients => !clients.Follow);
+        if (staying.Length > 0)
+        {
+            Output.Say($"Without `fed clients standby`, clients of {plan.Region}'s gateways need another region in bootstrap.servers:");
+        }
+
+        foreach (var clients in staying)
         {
             var software = clients.Software.Length == 0 ? "a library that does not say its name" : $"{clients.Software} {clients.Version}";
             Output.Say($"  {clients.Connections} {(clients.Connections == 1 ? "connection" : "connections")} of tenant {clients.Tenant} with {software}: " + clients.NeedRestart switch

@@ -96,6 +96,9 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     /// <summary>Traffic, sizes and disks in all regions.</summary>
     internal Measurements.TrafficAdmin Traffic { get; } = new(ledger, options);
 
+    /// <summary>The connected applications of all regions.</summary>
+    internal Clients.ClientSurvey Applications { get; } = new(ledger, options.PeerOf);
+
     /// <summary>What tenants have used on each day.</summary>
     internal Usage.UsageReports Usage { get; } = new(options);
 

@@ -7,6 +7,7 @@ internal static class ClientCommands
 {
     public static Command Build() => new("clients", "Shows the connected applications, and sends them to another region.")
     {
+        ClientListCommand.Build(),
         SwitchCommands.BuildSwitch(), SwitchCommands.BuildStandby(), SwitchCommands.BuildFollow(), SwitchCommands.BuildRules(),
     };
 }

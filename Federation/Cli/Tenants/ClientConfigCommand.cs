@@ -11,9 +11,14 @@ internal static class ClientConfigCommand
         var kind = new Option<string>("--for") { Description = $"The client that the configuration is for: {string.Join(", ", ClientConfigs.Names)}", Required = true };
         kind.OneOf([.. ClientConfigs.Names]);
         var region = new Option<string?>("--region") { Description = "The region whose bootstrap address is used (default: the credential's defaultRegion)", CustomParser = RegionNames.Read };
+        var standby = new Option<string?>("--standby")
+        {
+            Description = "The region of `fed clients standby`, or none. Adds its addresses and short timeouts (default: the credential's)",
+            CustomParser = RegionNames.Read,
+        };
         var caFile = new Option<string>("--ca-file")
         {
-            Description = "With TLS: the file to write the CA certificate to. Only librdkafka needs it, because it reads the CA from a file",
+            Description = "With TLS: the file to write the CA certificate to. Only librdkafka and kafka-python need it",
             DefaultValueFactory = _ => "ca.pem",
         };
         var file = new Argument<FileInfo?>("file")
@@ -21,7 +26,11 @@ internal static class ClientConfigCommand
             Description = "The output of `fed credential create … -o json` (default: standard input)",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        return new Command("client-config", "Prints a Kafka client's configuration for a new credential") { kind, region, caFile, file }.Runs(async (parsed, cancel) =>
+        var command = new Command("client-config", "Prints a Kafka client's configuration for a new credential")
+        {
+            kind, region, standby, caFile, file,
+        };
+        return command.Runs(async (parsed, cancel) =>
         {
             if (parsed.GetValue(file) is null && !Console.IsInputRedirected)
             {
@@ -29,17 +38,38 @@ internal static class ClientConfigCommand
             }
 
             var credential = CredentialFile.Parse(await CredentialFile.ReadTextAsync(parsed.GetValue(file), cancel).ConfigureAwait(false));
-            var bootstrap = credential.Bootstrap[CredentialFile.RegionOf(credential, parsed.GetValue(region), parsed.InvocationConfiguration.Error)];
+            var chosen = CredentialFile.RegionOf(credential, parsed.GetValue(region), parsed.InvocationConfiguration.Error);
+            credential = WithStandby(credential, chosen, parsed.GetValue(standby), parsed.InvocationConfiguration.Error);
+            var bootstrap = credential.Bootstrap[chosen];
             await PrintAsync(parsed.GetValue(kind)!, credential, bootstrap, parsed.GetValue(caFile)!, cancel).ConfigureAwait(false);
             return ExitCode.Ok;
         });
+    }
+
+    /// <summary>Applies --standby. The file may be older than the rule, and this command asks no server.</summary>
+    internal static IssuedCredential WithStandby(IssuedCredential credential, string region, string? standby, TextWriter messages)
+    {
+        if (standby is null or "none")
+        {
+            return standby is null ? credential : credential with { Standby = null };
+        }
+
+        if (CredentialFile.RegionOf(credential, standby, messages) == region)
+        {
+            throw new CliException($"{region} cannot be its own standby; name the clients' usual region with --region", ExitCode.Usage);
+        }
+
+        messages.WriteLine(
+            $"fed: use this only after `fed clients standby {standby} --tenant {credential.Tenant} --region {region}`. "
+            + "Without that rule, a group can run in both regions");
+        return credential with { Standby = new(region, standby) };
     }
 
     /// <summary>Prints the configuration. If the client reads the CA certificate from a file, saves it to <paramref name="caFile"/> first.</summary>
     internal static async Task PrintAsync(string kind, IssuedCredential credential, string bootstrap, string caFile, CancellationToken cancel)
     {
         var path = Path.GetFullPath(caFile);
-        if (credential.Ca is not null && kind == "librdkafka")
+        if (credential.Ca is not null && kind is "librdkafka" or "kafka-python")
         {
             await File.WriteAllTextAsync(path, credential.Ca, cancel).ConfigureAwait(false);
             Output.Say($"the CA certificate is in {path}");

@@ -1,3 +1,4 @@
+using Federation.Control.Clients;
 using Federation.Control.Measurements;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -20,10 +21,12 @@ public sealed class FederationDoctor(IFederationView ledger, ControlOptions opti
     public async Task<DoctorReport> ExamineAsync(Audience audience, CancellationToken cancel)
     {
         var health = HealthAsync();
+        var clients = new ClientSurvey(ledger, options.PeerOf).ExamineAsync(audience, cancel);
         var regions = await RegionAnswers.AskAsync(options, audience, new MeasureCall.Examine(audience), cancel).ConfigureAwait(false);
         var readings = regions.Answers.SelectMany(static one => one.Answer.Readings.Select(reading => (one.Region, reading)));
         var findings = FindingSummary.Of(Doctor.OfHealth((await health.WaitAsync(cancel).ConfigureAwait(false)).Findings, audience, ledger.Image))
             .Concat(FindingSummary.Of(ReadingChecks.Join(readings)))
+            .Concat(FindingSummary.Of(await clients.ConfigureAwait(false)))
             .Concat(Doctor.Join(regions.Answers.SelectMany(static region => region.Answer.Findings.Select(finding => finding.In(new(region.Region))))));
         return new([.. findings.OrderByDescending(static finding => finding.Severity).Select(Describe)], regions.Unknown);
     }

@@ -25,6 +25,7 @@ internal static class FederationStatus
             .. regions.SelectMany(region => region.Report.SilentSinceMs is not null
                 ? TopicChecks.OfUnreachable(region.Addresses.Region, region.Report.Findings[0].Evidence, image)
                 : region.Report.Findings.Concat(TopicChecks.OfUnready(region.Report.Unready, image)).Select(finding => finding.In(region.Addresses.Region))),
+            .. ClientChecks.OfUnreachable(image, unreachable),
             .. regions.SelectMany(region => RemovalChecks.Of(region.Addresses.Region, image, region.Report.SilentSinceMs is null ? region.Report.Findings : null)
                 .Select(finding => finding.In(region.Addresses.Region))),
             .. TopicChecks.Of(image, nowMs),

@@ -11,7 +11,7 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Control.Measurements;
 
-/// <summary>`/v1/traffic`, `/v1/brokers`, `/v1/usage` and `/v1/doctor`.</summary>
+/// <summary>`/v1/traffic`, `/v1/brokers`, `/v1/clients`, `/v1/usage` and `/v1/doctor`.</summary>
 internal static class MeasurementEndpoints
 {
     private const int DefaultTopics = 20;
@@ -45,6 +45,12 @@ internal static class MeasurementEndpoints
             .Produces<TopicTrafficDetails>().For(Scope.Tenant);
         app.MapMethods("/v1/brokers", Reads.Methods, async (CancellationToken cancel) => Results.Json(await traffic.BrokersAsync(cancel).ConfigureAwait(false), json.BrokerList))
             .Produces<BrokerList>().For(Scope.Federation);
+        app.MapMethods("/v1/clients", Reads.Methods, async (
+            Caller caller, string? tenant, string? region, string? to, CancellationToken cancel) =>
+        {
+            var list = await options.Control.Applications.ListAsync(Existing(caller, tenant), region, to, cancel).ConfigureAwait(false);
+            return Results.Json(list, json.ApplicationList);
+        }).Produces<ApplicationList>().For(Scope.Filtered);
         app.MapMethods("/v1/doctor", Reads.Methods, async (Caller caller, string? tenant, CancellationToken cancel) =>
             Results.Json(await options.Control.Doctor.ExamineAsync(Existing(caller, tenant), cancel).ConfigureAwait(false), json.DoctorReport))
             .Produces<DoctorReport>().For(Scope.Filtered);

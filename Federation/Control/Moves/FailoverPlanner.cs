@@ -1,7 +1,10 @@
+using Federation.Control.Clients;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Bundles;
+using Federation.Core.Connections;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Settings;
@@ -59,6 +62,8 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             [.. topics.Where(static one => one.To is not null).Select(static one => (one.Topic, one.To!.Value))], cancel);
         var silent = homes.SelectMany(topic => topic.Mirrors.Where(mirror => topic.CutOf(mirror) is null && !mirrors.IsUsable(topic, mirror))).Distinct();
         var report = peerOf(lost) is { } peer ? await peer.ReportAsync(cancel).ConfigureAwait(false) : null;
+        var survey = report is { SilentSinceMs: null }
+            ? new ClientSurvey(ledger, peerOf).ListAsync(Audience.All, region, to, cancel) : null;
         var known = acceptsRecent
             ? (await groups.Recent.GetAsync(cancel).ConfigureAwait(false)).Value.All
             : await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
@@ -68,6 +73,10 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
         unknown = [.. unknown, .. await differences.ConfigureAwait(false)];
+        var listed = survey is null ? null : await survey.ConfigureAwait(false);
+        var applications = listed?.Applications.Where(one => IsLost(one.Tenant)).ToArray();
+        var unlisted = listed?.Unknown.Where(one => one.Region == region).Select(one => $"some applications of {region}: {one.Reason}");
+        unknown = [.. unknown, .. unlisted ?? []];
         var cuts = bundles.Select(bundle => CutRules.WhyNoCut(image.LogOf(bundle)) is { } noCut
             ? $"which transactions of bundle {bundle.Tenant}.{bundle.Name} stay whole: {noCut}"
             : $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
@@ -87,8 +96,28 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
                 .. atRisk.Select(static topic => new PlannedFailover(topic.Tenant, topic.Topic, To: null, Records: -1, LagMs: -1, [])),
             ],
             [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, followed[(forecast.Topic.Tenant.Name, forecast.Topic.Name)]))],
-            [.. (clients ?? []).Select(static c => new PlannedClients(c.Tenant, c.Software.Name, c.Software.Version, c.Connections, c.Software.NeedsRestart))],
-            [.. unknown, .. cuts, .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them")]));
+            [.. Describe(clients ?? [], applications ?? [], keepsGateways: cluster is not null)],
+            [
+                .. unknown, .. cuts,
+                .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them"),
+            ])
+        {
+            Applications = applications,
+        });
+    }
+
+    private static IEnumerable<PlannedClients> Describe(
+        IEnumerable<ConnectedClients> clients, ApplicationResource[] applications, bool keepsGateways)
+    {
+        var following = applications.GroupBy(static one => (one.Tenant, new ClientSoftware(one.Library, one.Version)))
+            .Where(same => same.All(one => one.FollowsLoss is "yes" || (keepsGateways && one.FollowsLoss is "cluster" or "maybe")))
+            .Select(static same => same.Key).ToHashSet();
+        foreach (var (tenant, software, connections) in clients)
+        {
+            var follow = following.Contains((tenant, software));
+            var needRestart = follow ? false : software.NeedsRestart;
+            yield return new(tenant, software.Name, software.Version, connections, needRestart) { Follow = follow };
+        }
     }
 
     /// <summary>What would not travel with the topics.</summary>

@@ -30,11 +30,15 @@ internal static class RegistryCheck
             .Select(region => CheckAsync(http, region, credential.Tenant, patience, cancel))).ConfigureAwait(false);
     }
 
+    /// <summary>The URL for a tenant's clients in a region that has a registry.</summary>
+    public static string UrlOf(RegionAddresses region, string tenant) => $"{AddressOf(region).AbsoluteUri.TrimEnd('/')}/tenants/{tenant}";
+
+    // Behind the region's HTTP address, another region's registry answers while this region's is unhealthy.
+    private static Uri AddressOf(RegionAddresses region) => region.Http is { } address ? new(address, "/registry") : region.Registry!;
+
     private static async Task<OnboardedRegistryResource> CheckAsync(HttpClient http, RegionAddresses region, string tenant, TimeSpan patience, CancellationToken cancel)
     {
-        // Behind the region's HTTP address, another region's registry answers while this region's is unhealthy.
-        var registry = region.Http is { } address ? new Uri(address, "/registry") : region.Registry!;
-        var url = $"{registry.AbsoluteUri.TrimEnd('/')}/tenants/{tenant}";
+        var (registry, url) = (AddressOf(region), UrlOf(region, tenant));
 
         // Clients use the region's HTTP address. This check sends their password to another region, so it is encrypted if possible.
         var inside = region.HttpInside is { } other ? new Uri(other, "/registry") : registry;

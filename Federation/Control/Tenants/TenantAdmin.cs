@@ -97,6 +97,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
     {
         var allowed = ledger.Image.Tenants.Find(tenant)?.Regions ?? [];
         var reachable = regions().Where(r => r.SignIn is not null && (allowed.IsEmpty || allowed.Contains(r.Region.Name))).ToList();
+        var standby = ledger.Image.Tenants.Find(tenant)?.Clients?.Routes.StandbyOf(principal);
         var authorities = reachable.Select(r => r.SignIn!.Ca).OfType<string>().Distinct().ToList();
         return new()
         {
@@ -104,7 +105,10 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             Name = name,
             Principal = principal,
             Bootstrap = reachable.ToDictionary(r => r.Region.Name, r => r.SignIn!.Bootstrap),
-            DefaultRegion = reachable.FirstOrDefault()?.Region.Name,
+            DefaultRegion = (reachable.Find(r => r.Region.Name == standby?.Region) ?? reachable.FirstOrDefault())?.Region.Name,
+            Standby = standby is null ? null : new(standby.Region, standby.Standby),
+            Registries = reachable.Where(static r => r.Registry is not null)
+                .ToDictionary(static r => r.Region.Name, r => Onboarding.RegistryCheck.UrlOf(r, tenant)),
             SecurityProtocol = reachable.FirstOrDefault()?.SignIn!.SecurityProtocol ?? "SASL_PLAINTEXT",
             Mechanism = SaslMechanisms.ScramSha512,
             Username = QualifiedName.Of(tenant, name),

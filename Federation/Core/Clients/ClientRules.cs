@@ -102,7 +102,7 @@ internal static class ClientRules
     }
 
     /// <summary>A lost region keeps its clients only if no operator has asked for anything else, and no gateway sends them there.</summary>
-    private static ClientRoutes AfterLoss(ClientRoutes before, List<string> regions, string lost, string home)
+    public static ClientRoutes AfterLoss(ClientRoutes before, List<string> regions, string lost, string home)
     {
         var (lasting, routes) = (before.WithoutReturns(), before);
         List<string> staying = [];

@@ -15,7 +15,8 @@ internal static class FollowCheck
         var ids = client.TransactionalIds.Where(id => image.BundleOfId(client.Tenant, id) is null)
             .Select(static id => $"transactional id {id} is in no bundle");
         var missing = client.Listeners.Except(listeners ?? client.Listeners).Select(name => $"{to} has no listener {name}");
-        return [.. topics.OfType<string>(), .. ids, .. missing];
+        string[] more = client.HasMoreNames ? ["it uses too many or too long names, so not all of them were checked"] : [];
+        return [.. topics.OfType<string>(), .. ids, .. missing, .. more];
     }
 
     /// <summary>Why a topic's name does not mean the same log in a region; null if it does.</summary>

@@ -23,6 +23,9 @@ public sealed class ClientLibrary
     /// <summary>What a producer has to set so that it neither loses nor repeats records. It follows the word "Set".</summary>
     public string SafeProducer { get; }
 
+    /// <summary>Whether it turns to the other brokers of its metadata when those that it uses are lost; null if not known.</summary>
+    internal bool? UsesStandby => this == Other || this == Unnamed ? null : this != KafkaJs;
+
     /// <summary>The library of a client. Some do not name themselves, and are known only by their default client ids.</summary>
     public static ClientLibrary Of(ClientSoftware software, string clientId) => software.Name switch
     {

@@ -183,6 +183,16 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         Severity.Notice,
         "Check that retention.ms and retention.bytes keep the dead letters that you need, and then set cleanup.policy=delete.");
 
+    /// <summary>Gateways send a tenant's clients to a region that does not answer.</summary>
+    public static readonly FindingKind ClientsRegionUnreachable = new(
+        "clients-region-unreachable", Severity.Critical, "If the region is lost, run `fed clients switch` with --skip-unreachable.");
+
+    /// <summary>An application would not follow a failover, although its tenant's rules ask for that. Only the doctor finds it.</summary>
+    public static readonly FindingKind ClientsWouldNotFollow = new(
+        "clients-would-not-follow",
+        Severity.Warning,
+        "Add the missing mirror, bundle or listener, or change the application. `fed clients list` shows all reasons.");
+
     /// <summary>Several regions process the same records for one group. Only the doctor finds it.</summary>
     public static readonly FindingKind GroupInSeveralRegions = new(
         "group-in-several-regions", Severity.Notice, "Unless that is intended, stop the members in all regions but one, or use a bundle.")

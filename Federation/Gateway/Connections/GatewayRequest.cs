@@ -86,8 +86,12 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
         _ => Version,
     };
 
-    /// <summary>How the client's leader epochs and members are translated.</summary>
-    public Core.TenantMoves.Arrival Arrival => connection.Moves.ArrivalOf(connection.Route.Place?.Routing);
+    /// <summary>
+    /// How the client's leader epochs and members are translated. HTTP and gRPC readers compare the leader's epoch with that of their last
+    /// record, so a switch does not shift it for them.
+    /// </summary>
+    public Core.TenantMoves.Arrival Arrival =>
+        connection.Moves.ArrivalOf(connection.Software.IsOwn() ? null : connection.Route.Place?.Routing);
 
     private bool IsTooNew => Cluster.Apis?.Serves(header.ApiKey, Version) == false;
 

@@ -37,7 +37,8 @@ internal sealed class ApplicationStep(IRequestStep next) : IRequestStep
     {
         var (group, transaction) = IdsOf(r.Message);
         var counts = r.Message is ProduceRequest or FetchRequest || group is not null || transaction is not null;
-        if (counts && r.Header.ClientId != OnboardingClientId)
+        var isForwarded = r.Message is InitProducerIdRequest && r.Connection.Route.Place is { IsAway: true };
+        if (counts && !isForwarded && r.Header.ClientId != OnboardingClientId)
         {
             var (use, nowMs) = (r.Connection.Use, r.Connection.Clock.WallMs);
             r.ServedMs = nowMs;

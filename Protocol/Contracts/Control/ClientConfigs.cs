@@ -5,11 +5,38 @@ namespace Protocol.Contracts.Control;
 /// <summary>Configurations of Kafka clients. Generated passwords have letters and digits only, so that nothing in them needs an escape. Pure.</summary>
 public static class ClientConfigs
 {
-    public static IReadOnlyList<string> Names { get; } = ["java", "librdkafka", "dotnet", "python", "kafkajs", "go"];
+    public static IReadOnlyList<string> Names { get; } =
+        ["java", "librdkafka", "dotnet", "python", "kafkajs", "go", "sarama", "kafka-python"];
 
-    /// <summary>The configuration as text that ends with a line break.</summary>
+    /// <summary>The configuration as text that ends with a line break. With a standby, it has the addresses of both regions.</summary>
     /// <param name="caFile">The file with the CA certificate, for clients that can read it only from a file.</param>
-    public static string Write(string kind, IssuedCredential c, string bootstrap, string caFile) => kind switch
+    public static string Write(string kind, IssuedCredential c, string bootstrap, string caFile)
+    {
+        string[] regions = c.Standby is ({ } from, { } to) ? [from, to] : [];
+        var addresses = Array.ConvertAll(regions, region => c.Bootstrap.GetValueOrDefault(region));
+        if (!addresses.Contains(bootstrap) || addresses.Contains(null))
+        {
+            return Connection(kind, c, bootstrap, caFile);
+        }
+
+        // These two libraries take their settings in a call, which the last line ends.
+        var lines = Connection(kind, c, string.Join(',', addresses), caFile).Split('\n').SkipLast(1).ToList();
+        lines.InsertRange(lines.Count - (kind is "go" or "kafkajs" ? 1 : 0), StandbySettings.Of(kind));
+        var urls = string.Join(',', regions.Select(region => c.Registries?.GetValueOrDefault(region)).OfType<string>());
+        var registry = urls.Length > 0 ? Registry(kind, c, urls) + StandbySettings.OfRegistry(kind) : "list the URLs of both regions";
+        return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + string.Join('\n', lines) + "\n"
+            + Comment(kind, $"schema registry: {registry}");
+    }
+
+    /// <summary>The settings of a schema registry's clients, on one line. Java clients ignore the credential unless a setting says where it is.</summary>
+    public static string Registry(string kind, IssuedCredential c, string url) =>
+        $"schema.registry.url={url}{(kind == "java" ? " basic.auth.credentials.source=USER_INFO" : "")} basic.auth.user.info={c.Username}:{c.Password}";
+
+    /// <summary>A comment in the configuration's language, as a line.</summary>
+    public static string Comment(string kind, string text) =>
+        $"{(kind is "java" or "librdkafka" or "python" or "kafka-python" ? "#" : "//")} {text}\n";
+
+    private static string Connection(string kind, IssuedCredential c, string bootstrap, string caFile) => kind switch
     {
         "java" => Java(c, bootstrap),
         "librdkafka" => Librdkafka(c, bootstrap, caFile),
@@ -17,15 +44,10 @@ public static class ClientConfigs
         "python" => Python(c, bootstrap),
         "kafkajs" => KafkaJs(c, bootstrap),
         "go" => Go(c, bootstrap),
+        "sarama" => Sarama(c, bootstrap),
+        "kafka-python" => KafkaPython(c, bootstrap, caFile),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "not a client"),
     };
-
-    /// <summary>The settings of a schema registry's clients, on one line. Java clients ignore the credential unless a setting says where it is.</summary>
-    public static string Registry(string kind, IssuedCredential c, string url) =>
-        $"schema.registry.url={url}{(kind == "java" ? " basic.auth.credentials.source=USER_INFO" : "")} basic.auth.user.info={c.Username}:{c.Password}";
-
-    /// <summary>A comment in the configuration's language, as a line.</summary>
-    public static string Comment(string kind, string text) => $"{(kind is "java" or "librdkafka" or "python" ? "#" : "//")} {text}\n";
 
     private static bool IsTls(IssuedCredential c) => c.SecurityProtocol == "SASL_SSL";
 
@@ -90,12 +112,40 @@ public static class ClientConfigs
 
     // franz-go: github.com/twmb/franz-go/pkg/kgo and pkg/sasl/scram.
     private static string Go(IssuedCredential c, string bootstrap) =>
-        (c.Ca is null ? "" : $"roots := x509.NewCertPool()\nroots.AppendCertsFromPEM([]byte({Quote(c.Ca)}))\n")
+        GoRoots(c)
         + $$"""
         client, err := kgo.NewClient(
             kgo.SeedBrokers("{{bootstrap.Replace(",", "\", \"", StringComparison.Ordinal)}}"),{{(!IsTls(c) ? "" : $"\n    kgo.DialTLSConfig(&tls.Config{(c.Ca is null ? "{}" : "{RootCAs: roots}")}),")}}
             kgo.SASL(scram.Auth{User: "{{c.Username}}", Pass: "{{c.Password}}"}.{{(c.Mechanism == "SCRAM-SHA-512" ? "AsSha512Mechanism" : "AsSha256Mechanism")}}()),
         )
+
+        """;
+
+    private static string Sarama(IssuedCredential c, string bootstrap) =>
+        GoRoots(c)
+        + $$"""
+        brokers := []string{"{{bootstrap.Replace(",", "\", \"", StringComparison.Ordinal)}}"}
+        config := sarama.NewConfig()
+        config.Version = sarama.V2_8_0_0
+        // SASL/PLAIN sends the password, so use it only with TLS. For SCRAM, set Net.SASL.Mechanism and SCRAMClientGeneratorFunc.
+        config.Net.SASL.Enable, config.Net.SASL.User, config.Net.SASL.Password = true, "{{c.Username}}", "{{c.Password}}"
+
+        """
+        + (!IsTls(c) ? ""
+            : $"config.Net.TLS.Enable, config.Net.TLS.Config = true, &tls.Config{(c.Ca is null ? "{}" : "{RootCAs: roots}")}\n");
+
+    private static string GoRoots(IssuedCredential c) =>
+        c.Ca is null ? "" : $"roots := x509.NewCertPool()\nroots.AppendCertsFromPEM([]byte({Quote(c.Ca)}))\n";
+
+    private static string KafkaPython(IssuedCredential c, string bootstrap, string caFile) =>
+        $$"""
+        config = {
+            "bootstrap_servers": "{{bootstrap}}",
+            "security_protocol": "{{c.SecurityProtocol}}",
+            "sasl_mechanism": "{{c.Mechanism}}",
+            "sasl_plain_username": "{{c.Username}}",
+            "sasl_plain_password": "{{c.Password}}",{{(c.Ca is null ? "" : $"\n    \"ssl_cafile\": {Quote(caFile)},")}}
+        }
 
         """;
 

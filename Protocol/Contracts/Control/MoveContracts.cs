@@ -135,7 +135,12 @@ public sealed record StayingTopic(string Tenant, string Topic);
 /// <param name="Groups">The groups that would read records again.</param>
 /// <param name="Clients">The clients that are connected to the region's gateways.</param>
 /// <param name="Unknown">What the forecast lacks, and why.</param>
-public sealed record FailoverPlan(string Region, PlannedFailover[] Topics, PlannedGroup[] Groups, PlannedClients[] Clients, string[] Unknown);
+public sealed record FailoverPlan(
+    string Region, PlannedFailover[] Topics, PlannedGroup[] Groups, PlannedClients[] Clients, string[] Unknown)
+{
+    /// <summary>The region's applications, and whether they would follow. Absent if the region does not answer.</summary>
+    public ApplicationResource[]? Applications { get; init; }
+}
 
 /// <summary>What a failover would do to a topic.</summary>
 /// <param name="To">The new home; absent if no other region has a usable replica, so that the topic would accept no writes.</param>
@@ -151,7 +156,11 @@ public sealed record PlannedGroup(string Tenant, string Group, string Topic, str
 /// <summary>Clients that would lose their gateways.</summary>
 /// <param name="Software">The client's library; empty if the client does not name it.</param>
 /// <param name="NeedRestart">Whether such a client, with its default settings, has to be restarted to connect to another region; absent if unknown.</param>
-public sealed record PlannedClients(string Tenant, string Software, string Version, int Connections, bool? NeedRestart);
+public sealed record PlannedClients(string Tenant, string Software, string Version, int Connections, bool? NeedRestart)
+{
+    /// <summary>Their tenant's rules take all their applications to another region, and they would work there.</summary>
+    public bool Follow { get; init; }
+}
 
 /// <summary>Records that a failover left out of a topic, and that the old home's region keeps.</summary>
 /// <param name="Fork">The read-only topic that keeps them.</param>

@@ -184,7 +184,16 @@ public sealed record IssuedCredential
 
     /// <summary>The CA certificates that signed the servers' certificates, as PEM. Absent without TLS, or if the system's CA certificates are enough.</summary>
     public string? Ca { get; init; }
+
+    /// <summary>The URL of the tenant's schema registry by region. Absent in credentials of older versions.</summary>
+    public Dictionary<string, string>? Registries { get; init; }
+
+    /// <summary>Absent if the principal had no standby when the password was issued.</summary>
+    public StandbyRegions? Standby { get; init; }
 }
+
+/// <summary>The region that a principal's clients use, and the one in which they continue after its loss.</summary>
+public sealed record StandbyRegions(string From, string To);
 
 /// <summary>An ACL of a tenant. The values are Kafka's, in upper or lower case.</summary>
 public sealed record AclBody

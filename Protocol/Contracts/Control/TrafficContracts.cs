@@ -102,5 +102,6 @@ public sealed record DiskResource(string Directory, long TotalBytes, long FreeBy
 [JsonSerializable(typeof(TopicTrafficDetails))]
 [JsonSerializable(typeof(BrokerList))]
 [JsonSerializable(typeof(UsageReport))]
+[JsonSerializable(typeof(ApplicationList))]
 [JsonSerializable(typeof(DoctorReport))]
 public sealed partial class TrafficJson : JsonSerializerContext;

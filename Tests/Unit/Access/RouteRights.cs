@@ -77,6 +77,7 @@ internal static class RouteRights
         [
             "GET /v1/audit", "GET /v1/bundles", "GET /v1/bundles/{name}", "GET /v1/dead-letters", "GET /v1/differences", "GET /v1/doctor",
             "GET /v1/export", "GET /v1/groups", "GET /v1/groups/{name}", "GET /v1/groups/{name}/lag", "GET /v1/groups/{name}/limits",
+            "GET /v1/clients",
             "GET /v1/mirrors", "GET /v1/mirrors/links", "GET /v1/moves", "GET /v1/onboardings/{tenant}", "GET /v1/quotas",
             "GET /v1/quotas/usage", "GET /v1/regions", "GET /v1/status", "GET /v1/tenants", "GET /v1/tenants/{tenant}",
             "GET /v1/tenants/{tenant}/acls", "GET /v1/tenants/{tenant}/clients", "GET /v1/tenants/{tenant}/credentials",

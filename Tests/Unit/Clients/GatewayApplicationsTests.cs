@@ -1,3 +1,5 @@
+using Federation.Core.Clients;
+using Federation.Core.Homes;
 using Federation.Gateway.Applications;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
@@ -55,6 +57,28 @@ public sealed class GatewayApplicationsTests
         }
 
         Assert.True(door.Node.Applications.Read(null) is [{ ClientId: "shop", HasMoreNames: true, Groups: [] }]);
+    }
+
+    [Theory]
+    [InlineData("kgo", 107, 0)]
+    [InlineData("federation-http", 7, 1)]
+    public async Task Routes_shift_epochs_and_end_connections_only_for_Kafka_clients(string library, int epoch, int connections)
+    {
+        var (ledger, shifted) = (new FederationLedger(), ClientRouting.None with { Shifts = [new("eu", 100)] });
+        ledger.Apply(new FederationRecord.ClientsRouted("demo", shifted));
+        await using var broker = BrokerWith(0);
+        broker.Topics[0].Partitions[0].LeaderEpoch = 7;
+        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger), brokers: 1);
+        await using var client = await door.ConnectAsync();
+        var hello = new ApiVersionsRequest { ClientSoftwareName = library, ClientSoftwareVersion = "1" };
+        await Door.CallAsync<ApiVersionsResponse>(client, 3, hello);
+        var metadata = await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = null });
+        Assert.Equal(epoch, metadata.Topics[0].Partitions[0].LeaderEpoch);
+
+        await Door.CallAsync<HeartbeatResponse>(client, 4, new HeartbeatRequest { GroupId = "billing" });
+        var away = ClientRoutes.None.With(new(null, null, "us", []), []);
+        ledger.Apply(new FederationRecord.ClientsRouted("demo", shifted with { Routes = away }));
+        Assert.Equal(connections, Assert.Single(door.Node.Applications.Read(null)).Connections);
     }
 
     private static FakeBroker BrokerWith(short error)

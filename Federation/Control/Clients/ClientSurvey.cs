@@ -1,0 +1,97 @@
+using Federation.Control.Groups;
+using Federation.Control.Measurements;
+using Federation.Control.Regions;
+using Federation.Core.Clients;
+using Federation.Core.Health;
+using Federation.Core.Homes;
+using Kernel.Ids;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Clients;
+
+/// <summary>Asks all regions for their applications, and forecasts whether they would follow. It needs no quorum. Thread-safe.</summary>
+internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf)
+{
+    /// <summary>Throws <see cref="RefusedException"/> for a region that does not exist.</summary>
+    /// <param name="region">Null for all.</param>
+    /// <param name="to">The target of a switch; null for each application's most likely one.</param>
+    public async Task<ApplicationList> ListAsync(Audience audience, string? region, string? to, CancellationToken cancel)
+    {
+        if (new[] { region, to }.OfType<string>().FirstOrDefault(name => !ledger.Image.Regions.ContainsKey(name)) is { } wrong)
+        {
+            throw RefusedException.Invalid(ledger.Image.UnknownRegion(wrong));
+        }
+
+        var (outlooks, unknown) = await ReadAsync(audience, region, to, cancel).ConfigureAwait(false);
+        return new([.. outlooks.Select(Describe)], unknown);
+    }
+
+    /// <summary>The doctor's findings. It asks no region unless a tenant's clients should follow a failover.</summary>
+    public async Task<IEnumerable<Finding>> ExamineAsync(Audience audience, CancellationToken cancel) =>
+        ClientChecks.Following(ledger.Image, audience) is [_, ..] tenants
+            ? ClientChecks.Of((await ReadAsync(new(tenants), region: null, to: null, cancel).ConfigureAwait(false)).Outlooks, audience)
+            : [];
+
+    private static ApplicationResource Describe(ClientOutlook outlook)
+    {
+        var one = outlook.Client;
+        return new(one.Tenant, one.Principal, one.ClientId, one.Software.Name, one.Software.Version, outlook.Region, one.Connections)
+        {
+            To = outlook.To,
+            FollowsSwitch = outlook.FollowsSwitch,
+            FollowsLoss = outlook.Loss.ToString().ToLowerInvariant(),
+            Obstacles = [.. outlook.Obstacles],
+            Remarks = [.. outlook.Remarks],
+            ReadTopics = [.. one.ReadTopics],
+            WrittenTopics = [.. one.WrittenTopics],
+            Groups = [.. one.Groups],
+            TransactionalIds = [.. one.TransactionalIds],
+        };
+    }
+
+    private async Task<(List<ClientOutlook> Outlooks, UnknownRegion[] Unknown)> ReadAsync(
+        Audience audience, string? region, string? to, CancellationToken cancel)
+    {
+        var (image, tenant) = (ledger.Image, audience.Tenants is [var only] ? only : null);
+        var regions = tenant is null ? [.. image.Regions.Keys] : ClientRules.RegionsOf(image, tenant);
+        var answers = await Task.WhenAll(regions.Select(name => AskAsync(name, tenant, cancel))).ConfigureAwait(false);
+        var listeners = answers.Where(static one => one.Problem is null)
+            .ToDictionary(static one => one.Region, static one => one.Clients!.Listeners);
+        List<ClientOutlook> outlooks =
+        [
+            .. from answer in answers
+               where (region ?? answer.Region) == answer.Region
+               from client in answer.Clients?.Applications ?? []
+               where client.Connections > 0 && audience.Sees(client.Tenant)
+               group client by (client.Tenant, client.Principal, answer.Region) into same
+               from outlook in same.Select(new FollowForecast(image, same.Key, to, name => listeners.GetValueOrDefault(name)).Of)
+               select outlook,
+        ];
+
+        // A reason may have the names and addresses of the federation's machines.
+        bool Matters(string name) => (region ?? name) == name || outlooks.Exists(one => one.To == name);
+        var unknown = answers.Where(one => one.Problem is not null && Matters(one.Region))
+            .Select(one => new UnknownRegion(one.Region, audience.Tenants is null ? one.Problem! : "not all of its gateways report"));
+        return (outlooks, [.. unknown]);
+    }
+
+    private async Task<(string Region, RegionClients? Clients, string? Problem)> AskAsync(
+        string region, string? tenant, CancellationToken cancel)
+    {
+        try
+        {
+            var peer = peerOf(new(region)) ?? throw new IOException("no process of it is known");
+            var clients = (await peer.MeasureAsync(new MeasureCall.ReadApplications(tenant), cancel).ConfigureAwait(false)).Clients;
+            return (region, clients, clients switch
+            {
+                { Silent: [_, ..] silent } => $"the gateways of {string.Join(", ", silent)} do not report, or have an older version",
+                null or { Version: 0 } => "some of its gateways have not reported yet",
+                _ => null,
+            });
+        }
+        catch (IOException e)
+        {
+            return (region, null, e.Message);
+        }
+    }
+}

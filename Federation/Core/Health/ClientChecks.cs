@@ -1,0 +1,43 @@
+using Federation.Core.Clients;
+using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Acls;
+using static Federation.Core.Health.Phrases;
+
+namespace Federation.Core.Health;
+
+/// <summary>Finds the rules for the regions of clients that do not have their intended effect. Pure.</summary>
+internal static class ClientChecks
+{
+    /// <summary>The audience's tenants whose clients should follow a failover.</summary>
+    public static List<string> Following(FederationImage image, Audience audience) =>
+    [
+        .. image.Tenants.Tenants.Where(static one => one.Value.Clients?.Routes is { FollowsHomes: true } or { Standbys.IsEmpty: false })
+            .Select(static one => one.Key).Where(audience.Sees),
+    ];
+
+    /// <summary>One finding for each principal and region. They name topics, so a tenant's client gets only its own.</summary>
+    public static IEnumerable<Finding> Of(IEnumerable<ClientOutlook> outlooks, Audience audience) => outlooks
+        .Where(one => one.Problem is not null && audience.Sees(one.Client.Tenant))
+        .Where(one => audience.Principal is null || audience.Principal == Acl.UserPrefix + one.Client.Principal)
+        .DistinctBy(static one => (one.Client.Tenant, one.Client.Principal, one.Region))
+        .Select(static one => FindingKind.ClientsWouldNotFollow.About(
+            FindingSubject.Tenant(one.Client.Tenant),
+            $"client {Shown(one.Client.ClientId)} of {Shown(one.Client.Principal)} in tenant {one.Client.Tenant} would not continue "
+            + $"after the loss of {one.Region}: {Shown(one.Problem!)}").In(new(one.Region)));
+
+    /// <summary>The tenants whose clients the gateways of a running region send to one that does not answer.</summary>
+    public static IEnumerable<Finding> OfUnreachable(FederationImage image, IReadOnlyList<string> unreachable) =>
+        from lost in unreachable
+        from account in image.Tenants.Tenants.Values
+        where account is { Clients: not null, State: not TenantState.Deleted }
+        let routes = account.Clients!.Routes
+        let sender = ClientRules.RegionsOf(image, account.Id.Name).Except(unreachable)
+            .FirstOrDefault(region => routes.Principals().Any(principal => routes.RegionOf(principal, region) == lost))
+        where sender is not null
+        select FindingKind.ClientsRegionUnreachable.About(
+            FindingSubject.Tenant(account.Id.Name),
+            $"the gateways of {sender} send clients of {account.Id} to {lost}, which does not answer",
+            $"If {lost} is lost, run `fed clients switch --tenant {account.Id} --from {lost} --to {sender} --skip-unreachable`. "
+            + "If it is only cut off, groups may then run in both regions.").In(new(lost));
+}

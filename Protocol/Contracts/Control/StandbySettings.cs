@@ -1,0 +1,61 @@
+namespace Protocol.Contracts.Control;
+
+/// <summary>
+/// The settings with which a client notices a lost region within seconds. Only single attempts get shorter timeouts. A throttled request,
+/// or one that waits for rpo.max, may therefore be sent again, so producers are idempotent and keep retrying for minutes. Pure.
+/// </summary>
+internal static class StandbySettings
+{
+    // librdkafka refuses this setting with the consumer protocol, so it is only advice.
+    private const string Session = "consumers without group.protocol=consumer: also set session.timeout.ms=10000";
+
+    /// <summary>The lines that are added to a configuration of <see cref="ClientConfigs"/>.</summary>
+    public static string[] Of(string kind) => kind switch
+    {
+        "java" =>
+        [
+            "request.timeout.ms=5000", "socket.connection.setup.timeout.ms=2000", "socket.connection.setup.timeout.max.ms=3000",
+            "enable.idempotence=true", "delivery.timeout.ms=300000",
+        ],
+        "librdkafka" => ["socket.timeout.ms=5000", "socket.connection.setup.timeout.ms=3000", "enable.idempotence=true", $"# {Session}"],
+        "dotnet" => [.. Librdkafka(static (name, value) => $"config.Set(\"{name}\", \"{value}\");"), $"// {Session}"],
+        "python" => [.. Librdkafka(static (name, value) => $"config[\"{name}\"] = \"{value}\""), $"# {Session}"],
+
+        // Its consumers need a request timeout above their session timeout of 10 s.
+        "kafka-python" =>
+        [
+            "config.update(request_timeout_ms=12000, reconnect_backoff_max_ms=1000)",
+            "# for KafkaProducer, since version 2.2",
+            "producer_config = dict(config, request_timeout_ms=5000, enable_idempotence=True, acks=\"all\", delivery_timeout_ms=300000)",
+        ],
+        "kafkajs" => ["  requestTimeout: 12000, // and `idempotent: true` in kafka.producer()"],
+
+        // The timeout of a write or a fetch is the overhead plus the request's own wait.
+        "go" =>
+        [
+            "    kgo.DialTimeout(2*time.Second),", "    kgo.RequestTimeoutOverhead(4*time.Second),",
+            "    kgo.ProduceRequestTimeout(2*time.Second),", "    kgo.FetchMaxWait(time.Second),", "    kgo.MetadataMinAge(time.Second),",
+        ],
+
+        // By default, a record fails after 300 ms of retries. ReadTimeout also limits JoinGroup, which can wait for a session of 10 s.
+        _ =>
+        [
+            "config.Net.DialTimeout, config.Net.ReadTimeout, config.Net.WriteTimeout = 2*time.Second, 12*time.Second, 12*time.Second",
+            "config.Producer.Idempotent, config.Producer.RequiredAcks, config.Net.MaxOpenRequests = true, sarama.WaitForAll, 1",
+            "config.Producer.Retry.Max, config.Producer.Retry.Backoff = 1200, 250*time.Millisecond",
+            "config.Consumer.Group.Heartbeat.Interval = time.Second",
+            "config.Consumer.Group.Rebalance.Retry.Backoff = 250 * time.Millisecond",
+        ],
+    };
+
+    /// <summary>What follows <see cref="ClientConfigs.Registry"/>. These clients try their next address only after a timeout.</summary>
+    public static string OfRegistry(string kind) => kind switch
+    {
+        "java" => " http.connect.timeout.ms=2000 http.read.timeout.ms=5000",
+        "dotnet" => " schema.registry.request.timeout.ms=5000",
+        _ => " (with a timeout of 5 s for each address)",
+    };
+
+    private static IEnumerable<string> Librdkafka(Func<string, string, string> line) =>
+        Of("librdkafka").SkipLast(1).Select(static setting => setting.Split('=')).Select(pair => line(pair[0], pair[1]));
+}

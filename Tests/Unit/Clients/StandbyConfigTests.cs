@@ -1,0 +1,47 @@
+using Federation.Cli;
+using Federation.Cli.Tenants;
+using Protocol.Contracts.Control;
+
+namespace Tests.Unit.Clients;
+
+/// <summary>What `fed client-config` prints for a credential with a standby.</summary>
+public sealed class StandbyConfigTests
+{
+    private static readonly IssuedCredential Plain = new()
+    {
+        Tenant = "acme", Name = "app", Principal = "app", Username = "acme.app", Password = "secret",
+        SecurityProtocol = "SASL_SSL", Mechanism = "SCRAM-SHA-512",
+        Bootstrap = new() { ["eu"] = "eu:1", ["us"] = "us:1", ["ap"] = "ap:1" },
+        Registries = new() { ["eu"] = "https://eu/r", ["us"] = "https://us/r", ["ap"] = "https://ap/r" },
+    };
+
+    [Theory]
+    [InlineData("java", "=eu:1,us:1\n", "\nrequest.timeout.ms=5000\n")]
+    [InlineData("librdkafka", "=eu:1,us:1\n", "\nenable.idempotence=true\n")]
+    [InlineData("dotnet", "\"eu:1,us:1\"", "};\nconfig.Set(\"socket.timeout.ms\", ")]
+    [InlineData("python", "\"eu:1,us:1\"", "}\nconfig[\"socket.timeout.ms\"] = ")]
+    [InlineData("kafka-python", "\"eu:1,us:1\"", "}\nconfig.update(request_timeout_ms=")]
+    [InlineData("kafkajs", "['eu:1', 'us:1']", "kafka.producer()\n});\n")]
+    [InlineData("go", "(\"eu:1\", \"us:1\")", "kgo.MetadataMinAge(time.Second),\n)\n")]
+    [InlineData("sarama", "{\"eu:1\", \"us:1\"}", "\nconfig.Producer.Retry.Max")]
+    public void Both_regions_and_the_timeouts_are_printed_only_for_the_regions_of_the_rule(string kind, string addresses, string setting)
+    {
+        var credential = Plain with { Standby = new("eu", "us") };
+        var text = ClientConfigs.Write(kind, credential, "eu:1", "ca.pem");
+        string[] parts = [addresses, setting, "schema.registry.url=https://eu/r,https://us/r "];
+        Assert.All(parts, part => Assert.Contains(part, text, StringComparison.Ordinal));
+        Assert.All(parts, part => Assert.DoesNotContain(part, ClientConfigs.Write(kind, Plain, "eu:1", ""), StringComparison.Ordinal));
+        Assert.Equal(text, ClientConfigs.Write(kind, credential, "us:1", "ca.pem"));
+        Assert.Equal(ClientConfigs.Write(kind, Plain, "ap:1", "ca.pem"), ClientConfigs.Write(kind, credential, "ap:1", "ca.pem"));
+    }
+
+    [Fact]
+    public void The_option_replaces_the_standby_of_the_file()
+    {
+        static IssuedCredential With(string? standby) =>
+            ClientConfigCommand.WithStandby(Plain with { Standby = new("eu", "ap") }, "eu", standby, TextWriter.Null);
+        Assert.Equal([new("eu", "ap"), new("eu", "us"), null], new[] { With(null).Standby, With("us").Standby, With("none").Standby });
+        Assert.Throws<CliException>(() => With("eu"));
+        Assert.Throws<CliException>(() => With("mars"));
+    }
+}

@@ -61,6 +61,7 @@ internal static class CommandTree
             Clients.ClientCommands.Build(),
             MoveCommands.BuildFailover(),
             MoveCommands.BuildList(),
+            Drills.DrillCommands.Build(),
             RestoreCommand.Build(),
             GroupCommands.Build(),
             DeadLetterCommands.Build(),

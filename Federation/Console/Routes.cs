@@ -27,6 +27,8 @@ internal static class Routes
         ["/console/brokers"] = typeof(BrokersPage),
         ["/console/failover"] = typeof(FailoverPage),
         ["/console/losses"] = typeof(LossesPage),
+        ["/console/drills"] = typeof(DrillsPage),
+        ["/console/drill"] = typeof(DrillPage),
         ["/console/audit"] = typeof(AuditPage),
 
         // The script loads these into a page.

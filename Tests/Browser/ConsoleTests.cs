@@ -81,8 +81,18 @@ public sealed class ConsoleTests(ConsoleFederation federation) : IClassFixture<C
     public async Task Markup_in_names_and_records_stays_text()
     {
         var pages = await AddMarkupAsync("marked");
-        await using var tab = await federation.OpenAsync(federation.AddOperator(Markup, "admin", "marked"));
-        foreach (var page in pages)
+        var token = federation.AddOperator(Markup, "admin", "marked");
+        await using var tab = await federation.OpenAsync(token);
+
+        // A drill has its operator's name. Its page follows by itself. It fails, because dlq.orders has no mirror.
+        await federation.CallAsync("/v1/tenants/marked/drills", new { lose = "eu", durationMs = 3_600_000 }, $"Bearer {token}");
+        await tab.GoAsync("/console/tenants");
+        await tab.Main.Locator("a[href*=drill]").ClickAsync();
+        await Expect(tab.Main.Locator(".title .badge")).ToHaveTextAsync("holding");
+        await federation.CallAsync("/v1/tenants/marked/drills/end", new { }, $"Bearer {token}");
+        await Expect(tab.Main.Locator(".title .badge")).ToHaveTextAsync("failed");
+        await tab.CheckAccessibilityAsync();
+        foreach (var page in pages.Concat(["/console/drills", "/console/drill?tenant=marked"]))
         {
             await tab.GoAsync(page);
 
@@ -291,6 +301,7 @@ public sealed class ConsoleTests(ConsoleFederation federation) : IClassFixture<C
         .. "/ /doctor /topics /groups /dead-letters /schemas /tenants /usage /brokers /failover /losses /audit".Split(' ').Select(static path => $"/console{path}"),
         .. "records traffic partitions groups settings".Split(' ').Select(tab => $"/console/topic?tenant={tenant}&topic={topic}&tab={tab}"),
         .. "overview quotas credentials acls usage".Split(' ').Select(tab => $"/console/tenant?tenant={tenant}&tab={tab}"),
+        "/console/drills",
         $"/console/record?tenant={tenant}&topic={topic}&partition=0&offset=0",
         $"/console/group?tenant={tenant}&group={Uri.EscapeDataString(group)}",
         $"/console/dead-letter-topic?tenant={tenant}&topic=dlq.{topic}",

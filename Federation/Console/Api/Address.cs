@@ -32,6 +32,8 @@ internal static class Address
 
     public static string Topic(string tenant, string topic, string? tab = null) => Of($"/console/topic?tenant={tenant}&topic={topic}&tab={tab}");
 
+    public static string Drill(string tenant, int number) => Of($"/console/drill?tenant={tenant}&number={number}");
+
     public static string Group(string tenant, string group) => Of($"/console/group?tenant={tenant}&group={group}");
 
     public static string Record(string tenant, string topic, int partition, long offset) =>

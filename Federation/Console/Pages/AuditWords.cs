@@ -46,6 +46,8 @@ internal static class AuditWords
         ("DELETE", "moves/*/losses/*", "Close a loss report"),
         ("POST", "forks/*/reconcile", "Reconcile a fork"),
         ("DELETE", "forks/*", "Discard a fork"),
+        ("POST", "tenants/*/drills", "Begin a drill"),
+        ("POST", "tenants/*/drills/end", "End a drill"),
         ("POST", "restore", "Restore topics"),
         ("POST", "cluster/moves", "Move replicas"),
         ("DELETE", "cluster/moves", "Cancel moves of replicas"),

@@ -28,6 +28,7 @@ internal static class FederationStatus
             .. ClientChecks.OfUnreachable(image, unreachable),
             .. regions.SelectMany(region => RemovalChecks.Of(region.Addresses.Region, image, region.Report.SilentSinceMs is null ? region.Report.Findings : null)
                 .Select(finding => finding.In(region.Addresses.Region))),
+            .. Core.Drills.RunningDrills.FindingsOf(image),
             .. TopicChecks.Of(image, nowMs),
         ];
         return [.. ClusterFindings.OfTenants(image, all)];

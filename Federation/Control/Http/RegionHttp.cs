@@ -48,6 +48,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, BundleJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, DrillJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, TenantMoveJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, RestoreJson.Default);
@@ -95,6 +96,7 @@ public sealed class RegionHttp : IAsyncDisposable
         Quotas.QuotaEndpoints.Map(app, options);
         Measurements.MeasurementEndpoints.Map(app, options);
         Onboarding.OnboardingEndpoints.Map(app, options);
+        new Drills.DrillEndpoints(options.Control).Map(app);
         Restoring.RestoreEndpoint.Map(app, options);
         Quorum.QuorumEndpoint.Map(app, options.Quorum);
         Clusters.ClusterEndpoints.Map(app, options);

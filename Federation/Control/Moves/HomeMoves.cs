@@ -15,7 +15,7 @@ namespace Federation.Control.Moves;
 public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock clock)
 {
     /// <summary>Carries out the calls of procedures that choose new homes.</summary>
-    internal RegionEffects Effects => field ??= new(ledger, clock) { Mirrors = mirrors, PeerOf = PeerOf };
+    internal RegionEffects Effects => field ??= new(ledger, clock) { Mirrors = mirrors, PeerOf = PeerOf, BundleTopics = BundleTopics };
 
     /// <inheritdoc cref="RegionEffects.PeerOf"/>
     internal Func<RegionId, IRegionPeer?> PeerOf { get; init; } = static _ => null;

@@ -50,6 +50,9 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     /// <summary>Carries out some calls instead of this, and returns null for the others.</summary>
     public Func<RegionCall, CancellationToken, Task<object?>?>? Divert { get; init; }
 
+    /// <summary>See <see cref="Core.Drills.AdoptTopics"/>; null if the regions cannot be asked.</summary>
+    public Bundles.BundleTopics? BundleTopics { get; init; }
+
     /// <summary>The regions' mirrors.</summary>
     public IMirrorView Mirrors { get; init; } = null!;
 
@@ -78,6 +81,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.ReconcileFork(var topic, var fork, var range) => await Cluster.ReconcileAsync(topic, fork, range, Peer(fork.Region), cancel).ConfigureAwait(false),
         RegionCall.DiscardFork discard => await Cluster.DiscardAsync(discard.Topic, discard.Fork, cancel).ConfigureAwait(false),
         RegionCall.DeleteTopic delete => await Cluster.DeleteAsync(delete.TopicId, cancel).ConfigureAwait(false),
+        Core.Drills.AdoptTopics adopt => await AdoptAsync(adopt, cancel).ConfigureAwait(false),
         RegionCall.SweepTenant sweep => await SweepTenant(sweep, cancel).ConfigureAwait(false),
         RegionCall.AwaitLedger wait => AwaitLedger is null ? Array.Empty<string>() : await AwaitLedger(wait.Version, cancel).ConfigureAwait(false),
         RegionCall.OpenReplica open => await Cluster.OpenAsync(open.Topic, open.Partitions, cancel).ConfigureAwait(false),
@@ -134,6 +138,12 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     {
         var answer = await Cluster.AlterHomeAsync(alter.TopicId, alter.Task, alter.Cuts, cancel).ConfigureAwait(false);
         return new(answer.Error, answer.Message, answer.Ends, answer.Skipped);
+    }
+
+    private async Task<object?> AdoptAsync(Core.Drills.AdoptTopics adopt, CancellationToken cancel)
+    {
+        await (BundleTopics?.AdoptAsync(adopt.Bundle, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
+        return null;
     }
 
     private async Task<object?> SkipAsync(IReadOnlyList<Guid> topics, CancellationToken cancel)

@@ -41,6 +41,9 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
     /// <summary>What else an operator should know, such as the topics that the new region lacks.</summary>
     public List<string> Notes { get; } = [];
 
+    /// <summary>What one of the <see cref="Reached"/> regions has answered.</summary>
+    public (RegionClients Clients, TenantFacts Facts) AnswerOf(string region) => _answers[region];
+
     /// <summary>Does not fail, and changes nothing.</summary>
     public IEnumerable<RegionCall> Read()
     {

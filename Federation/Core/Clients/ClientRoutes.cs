@@ -15,6 +15,9 @@ public sealed record ClientSwitch(string? Principal, string? From, string To, Im
     /// <summary>It takes clients back after another switch, and ends by itself.</summary>
     public bool IsReturn { get; init; }
 
+    /// <summary>A drill has made it, and ends no other switch.</summary>
+    public bool IsDrill { get; init; }
+
     internal bool Covers(string? principal) => (Principal ?? principal) == principal && (principal is null || !Except.Contains(principal));
 }
 

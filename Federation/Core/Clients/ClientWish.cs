@@ -9,6 +9,9 @@ internal sealed record PlacedClient(string Region, ClientApplication Client);
 /// <param name="Principal">Null for all principals.</param>
 internal abstract record ClientWish(string? Principal)
 {
+    /// <summary>It makes, or ends, only the switch of a drill.</summary>
+    public bool IsDrill { get; init; }
+
     /// <summary>The regions that the operator has named.</summary>
     public virtual IEnumerable<string?> Named => [];
 
@@ -43,7 +46,7 @@ internal abstract record ClientWish(string? Principal)
                 .GroupBy(static one => one.Client.Principal).Select(OriginOf).ToList();
             List<ClientOrigin> all = Principal is null ? [new(null, usual), .. origins]
                 : [.. origins, new(Principal, routes.OriginOf(Principal)?.Region ?? usual)];
-            return routes.WithoutReturns().With(new(Principal, From, To, Except), all);
+            return routes.WithoutReturns().With(new(Principal, From, To, Except) { IsDrill = IsDrill }, all);
         }
 
         private ClientOrigin OriginOf(IGrouping<string, PlacedClient> same)
@@ -57,8 +60,8 @@ internal abstract record ClientWish(string? Principal)
     /// <param name="From">Only the switches away from this region; null for all.</param>
     public sealed record Back(string? Principal, string? From) : ClientWish(Principal)
     {
-        public bool Ends(ClientSwitch rule) =>
-            !rule.IsReturn && (From ?? rule.From) == rule.From && (Principal is null || rule.Covers(Principal));
+        public bool Ends(ClientSwitch rule) => (rule.IsDrill || !IsDrill)
+            && !rule.IsReturn && (From ?? rule.From) == rule.From && (Principal is null || rule.Covers(Principal));
 
         public override ClientRoutes ApplyTo(ClientRoutes routes, IReadOnlyList<PlacedClient> clients, IReadOnlyList<string> regions)
         {

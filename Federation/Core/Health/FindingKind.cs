@@ -158,6 +158,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     // Tenants and quotas.
     public static readonly FindingKind OnboardingStuck = new(
         "onboarding-stuck", Severity.Warning, "Remove the cause. The set-up then continues by itself within a minute. If the tenant is not needed, use `fed tenant delete`.");
+    public static readonly FindingKind DrillStuck = new(
+        "drill-stuck",
+        Severity.Warning,
+        "Remove the cause. The drill then returns by itself. `fed drill end --stay` leaves the clients and homes where they are.");
     public static readonly FindingKind TenantMoveStuck = new(
         "tenant-move-stuck", Severity.Warning, "Remove the cause. The work then continues by itself. `fed tenant move --cancel` leaves the tenant where it is.");
     public static readonly FindingKind OldCopyInUse = new(

@@ -54,10 +54,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
         decision = Clients.ClientRules.WithFailover(Image, WriteGuards.GuardRules.Mark(Image, command, decision), now);
+        decision = Drills.DrillRules.WithFailover(Image, decision);
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
-                or FederationCommand.NoteCluster or FederationCommand.OfTenantMoveStep
+                or FederationCommand.NoteCluster or FederationCommand.OfTenantMoveStep or FederationCommand.AdvanceDrill
             || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;

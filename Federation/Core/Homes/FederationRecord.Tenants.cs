@@ -22,6 +22,9 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(PolicySet), "policy")]
     [JsonDerivedType(typeof(GroupChanged), "group")]
     [JsonDerivedType(typeof(ClientsRouted), "clients")]
+    [JsonDerivedType(typeof(DrillBegun), "drillBegun")]
+    [JsonDerivedType(typeof(DrillAdvanced), "drillAdvanced")]
+    [JsonDerivedType(typeof(DrillStopped), "drillStopped")]
     public abstract record OfTenant(string Tenant) : FederationRecord;
 
     /// <summary>The routes of a tenant's clients have changed, or are about to.</summary>

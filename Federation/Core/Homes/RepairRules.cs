@@ -25,7 +25,7 @@ public static class RepairRules
     {
         Topics = AfterRestore(image.Topics),
         Leaving = AfterRestore(image.Leaving),
-        Tenants = Tenancy.Accounts.TenantRules.AfterRestore(Clients.ClientEpochs.AfterRestore(image)),
+        Tenants = Drills.DrillRules.AfterRestore(Tenancy.Accounts.TenantRules.AfterRestore(Clients.ClientEpochs.AfterRestore(image))),
     });
 
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>

@@ -112,6 +112,8 @@ internal static class MoveConflicts
         .Where(region => region is not null && image.Regions.ContainsKey(region)).Select(region => image.MoveOf(new(region), tenant))
         .Where(static move => move?.IsHeld() == true).Select(move => $"tenant {tenant} is switching to cluster {move!.To}; try again in a moment").FirstOrDefault();
 
-    private static string? WhyMoving(FederationImage image, string tenant) => image.Regions.Keys.Select(region => image.MoveOf(new(region), tenant)).OfType<TenantMove>()
+    /// <summary>Null unless the tenant moves between clusters in some region.</summary>
+    public static string? WhyMoving(FederationImage image, string tenant) => image.Regions.Keys
+        .Select(region => image.MoveOf(new(region), tenant)).OfType<TenantMove>()
         .Select(move => $"tenant {tenant} is moving to cluster {move.To}; wait for that, or run `fed tenant move {tenant} --cancel`").FirstOrDefault();
 }

@@ -65,6 +65,9 @@ public sealed record TenantAccount(TenantId Id)
     /// <summary>Which regions serve the tenant's clients; null if no operator has ever set a rule.</summary>
     public Clients.ClientRouting? Clients { get; init; }
 
+    /// <summary>The kept reports of its drills, the oldest first. The last drill may still run.</summary>
+    public ImmutableArray<Drills.Drill> Drills { get; init; } = [];
+
     /// <summary>The rules for one topic. A rule of the topic itself replaces the same rule for all topics.</summary>
     /// <param name="topic">The topic's name; null if it is unknown.</param>
     /// <param name="otherName">A second name of the topic, whose rules apply if the first name has none; null: the topic has one name.</param>

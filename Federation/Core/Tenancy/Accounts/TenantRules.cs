@@ -58,6 +58,7 @@ public static class TenantRules
             FederationCommand.ChangeAcls change => Change(account, change),
             FederationCommand.SetPolicy set => PolicyRules.Decide(account, set),
             FederationCommand.OfClients clients => Clients.ClientRules.Decide(image, account, clients, now),
+            FederationCommand.OfDrill drill => Drills.DrillRules.Decide(image, drill, now),
             FederationCommand.OfGroup group => Consumers.GroupRules.Decide(account, group, now),
             _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
         };
@@ -103,6 +104,8 @@ public static class TenantRules
             FederationRecord.AclsChanged changed => account is null ? null : account with { Acls = account.Acls.Without(changed.Removed).With(changed.Added) },
             FederationRecord.PolicySet set => account is null ? null : PolicyRules.Apply(account, set),
             FederationRecord.ClientsRouted routed => account is null ? null : account with { Clients = routed.Routing },
+            FederationRecord.OfDrill drill => account is null ? null
+                : account with { Drills = Drills.DrillRules.Apply(account.Drills, drill) },
             FederationRecord.GroupChanged changed => account is null ? null : Consumers.GroupRules.Apply(account, changed),
             _ => null,
         };

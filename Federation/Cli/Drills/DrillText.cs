@@ -56,6 +56,7 @@ internal static class DrillText
         ]);
         var omitted = (Applications: drill.WatchedApplications - applications.Length, Topics: drill.FailedTopics - topics.Length);
         Section("Not listed:", omitted == (0, 0) ? [] : [$"{omitted.Applications} more application(s), {omitted.Topics} more topic(s)"]);
+        Section("Warning:", drill.Warning is null ? [] : [drill.Warning]);
         Section("What this drill cannot show:", drill.Caveats ?? []);
 
         void Section(string title, string[] lines)

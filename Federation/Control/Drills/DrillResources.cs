@@ -15,6 +15,7 @@ internal static class DrillResources
             Ended = progress.EndedMs is { } ended ? DateTimeOffset.FromUnixTimeMilliseconds(ended) : null,
             HeldMs = progress.AwayMs is { } away ? Math.Max(0, (progress.ReturnMs ?? progress.EndedMs ?? nowMs) - away) : null,
             EndReason = drill.Stop is { Stays: true } stop ? $"{stop.Reason}; clients and homes stay where they are" : drill.Stop?.Reason,
+            Warning = drill.Warning,
             Problem = progress.Problem,
             WatchedApplications = totals.Clients,
             FollowedApplications = totals.Followed,

@@ -138,6 +138,9 @@ public sealed record Drill(int Number, string Lost, string To, long DurationMs, 
     /// <summary>What this drill cannot show.</summary>
     public ImmutableArray<string> Caveats { get; init; } = [];
 
+    /// <summary>What applications have to cope with, beside a pause; null for nothing.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>Null if it takes its whole time.</summary>
     public DrillStop? Stop { get; init; }
 

@@ -12,6 +12,7 @@ internal static class DrillCaveats
         var (lost, routes) = (drill.Lost, ClientRouting.Of(image, tenant).Routes);
         yield return "After a silent loss, clients first wait for their timeouts, and records that were not mirrored yet are missing.";
         yield return $"All machines in {lost} keep running: the applications' own, bootstrap addresses, the registry and control nodes.";
+        yield return "Of several processes with the same principal, client id and library, one that continues hides the others.";
         yield return $"Other tenants stay, so {drill.To} does not get the whole load of {lost}.";
         yield return drill.Progress.Clients.Any(static client => client.Writes || client.Reads)
             ? "Applications that are idle, or were not connected at the start, are not tested."

@@ -58,6 +58,7 @@ internal sealed class DrillPlan(RegionMachine machine, string tenant, string los
         Drill = Drill with
         {
             Except = [.. _staying.Keys.Union(AbsentPrincipals(survey.AnswerOf(lost).Facts))],
+            Warning = WarningOf(moving),
             Homes = [.. moving.Select(static topic => new DrillHome(topic.HomeId!.Value, topic.HomeSince))],
             Progress = Drill.Progress.WithFailed(failed) with { Clients = [.. Watched(moving, askedMs)], MovedTopics = moving.Count },
         };
@@ -137,6 +138,14 @@ internal sealed class DrillPlan(RegionMachine machine, string tenant, string los
         failed.AddRange(local.Order(StringComparer.Ordinal)
             .Select(name => new DrillTopic(QualifiedName.Parse(name).Name, $"it is not federated, so only {lost} has its records")));
         return (moving, failed);
+    }
+
+    private string? WarningOf(List<FederatedTopic> moving)
+    {
+        var bundles = moving.Where(static topic => topic.IsCommitLog).Select(topic => Image.BundleOf(topic)?.Name).ToList();
+        return bundles.Count == 0 ? null : DrillRules.Short(
+            "each move of a bundle fences its transactional producers. Applications have to create new ones, as Kafka Streams does. "
+            + $"Bundles: {string.Join(", ", bundles)}");
     }
 
     private string? WhyNoReturn(FederatedTopic topic) => ApacheKafka.KafkaRules.WhyNotHome(Image, topic, topic.Home, isFailover: false);

@@ -31,6 +31,9 @@ public sealed record DrillResource(string Tenant, int Number, string Lose, strin
     /// <summary>How long the clients and homes have been away.</summary>
     public long? HeldMs { get; init; }
 
+    /// <summary>What applications have to cope with, beside a pause.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>Why it ends before its time.</summary>
     public string? EndReason { get; init; }
 

@@ -17,7 +17,9 @@ public sealed class DrillApiTests(OperatorWorld world) : IClassFixture<OperatorW
             return $"{topic.Ok()["home"]} {bundle.Ok()["home"]}";
         }
 
-        Assert.Equal("dlq.orders", (await alice.JsonAsync("POST", drills, new { lose = "eu", dryRun = true })).Each("topics", "name"));
+        var plan = await alice.JsonAsync("POST", drills, new { lose = "eu", dryRun = true });
+        Assert.Equal("dlq.orders", plan.Each("topics", "name"));
+        Assert.EndsWith("Bundles: orders", (string?)plan.Ok()["warning"], StringComparison.Ordinal);
         (await alice.GetAsync($"{drills}/last")).IsRefused(404, "no such drill");
         await alice.ControlAsync(drills, new { lose = "eu", durationMs = 3_600_000 });
         Assert.Equal("us us", await HomesAsync("holding"));

@@ -78,7 +78,7 @@ internal static class RouteRights
             "GET /v1/audit", "GET /v1/bundles", "GET /v1/bundles/{name}", "GET /v1/dead-letters", "GET /v1/differences", "GET /v1/doctor",
             "GET /v1/drills", "GET /v1/tenants/{tenant}/drills/{number}",
             "GET /v1/export", "GET /v1/groups", "GET /v1/groups/{name}", "GET /v1/groups/{name}/lag", "GET /v1/groups/{name}/limits",
-            "GET /v1/clients",
+            "GET /v1/clients", "GET /v1/clients/rules",
             "GET /v1/mirrors", "GET /v1/mirrors/links", "GET /v1/moves", "GET /v1/onboardings/{tenant}", "GET /v1/quotas",
             "GET /v1/quotas/usage", "GET /v1/regions", "GET /v1/status", "GET /v1/tenants", "GET /v1/tenants/{tenant}",
             "GET /v1/tenants/{tenant}/acls", "GET /v1/tenants/{tenant}/clients", "GET /v1/tenants/{tenant}/credentials",
@@ -90,7 +90,7 @@ internal static class RouteRights
         [Right.ChangeTenant] =
         [
             "POST /v1/bundles", "DELETE /v1/bundles/{name}", "PATCH /v1/bundles/{name}", "DELETE /v1/bundles/{name}/move",
-            "POST /v1/tenants/{tenant}/drills", "POST /v1/tenants/{tenant}/drills/end",
+            "POST /v1/tenants/{tenant}/drills", "POST /v1/tenants/{tenant}/drills/end", "POST /v1/clients/rules",
             "DELETE /v1/forks/{fork}", "POST /v1/forks/{fork}/reconcile", "DELETE /v1/groups/{name}", "POST /v1/groups/{name}/limits",
             "POST /v1/groups/{name}/reset", "POST /v1/moves", "DELETE /v1/moves/{topic}", "DELETE /v1/moves/{topic}/losses/{region}",
             "POST /v1/topics", "DELETE /v1/topics/{name}", "PATCH /v1/topics/{name}", "DELETE /v1/topics/{name}/mirrors/{region}",

@@ -16,7 +16,10 @@ public sealed class TenantScopeTests(OperatorWorld world)
         Assert.Empty(world.Routes.Where(static route => route.Metadata.GetMetadata<RouteScope>() is null).Select(static route => route.DisplayName));
         Assert.Equal(["GET /health", "GET /health/live", "GET /health/ready", "GET /metrics"], Named(static route => route.Scope is Scope.Everyone or Scope.Monitoring));
         Assert.Equal(
-            ["DELETE /v1/forks/{fork}", "POST /v1/forks/{fork}/reconcile", "POST /v1/mirrors/verify", "POST /v1/moves", "POST /v1/topics"],
+            [
+                "DELETE /v1/forks/{fork}", "POST /v1/clients/rules", "POST /v1/forks/{fork}/reconcile", "POST /v1/mirrors/verify",
+                "POST /v1/moves", "POST /v1/topics",
+            ],
             Named(static route => route is { Scope: Scope.Filtered, Method: not "GET" }));
     }
 
@@ -68,6 +71,7 @@ public sealed class TenantScopeTests(OperatorWorld world)
             ("/v1/moves", new { tenant = "globex", topics = (string[])["orders"], to = "us" }), ("/v1/mirrors/verify", new { tenant = "globex" }),
             ("/v1/mirrors/verify", new { ranges = new[] { new { tenant = "globex", topic = "orders", region = "us", partition = 0, from = 0 } } }),
             ("/v1/tenants/globex/passes?tenant=acme", new { }),
+            ("/v1/clients/rules", new { tenant = "globex", action = "switch", to = "us" }),
         ];
         foreach (var (path, body) in requests)
         {

@@ -1,6 +1,16 @@
+using System.Text.Json;
+using Federation.Control.Clients;
+using Federation.Control.Ledger;
+using Federation.Control.Measurements;
 using Federation.Core.Clients;
+using Federation.Core.Health;
+using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
 using Kernel.Machines;
+using Tests.Unit.Control;
+using Tests.Unit.Gateway;
+using Tests.Unit.Tenancy;
 
 namespace Tests.Unit.Clients;
 
@@ -81,6 +91,25 @@ public sealed class ApplicationReportsTests
         {
             Tenants = TenantDirectory.Initial.Tenants.Add("acme", new(new("acme")) { Clients = routing }),
         };
+    }
+
+    [Fact]
+    public async Task An_operator_of_tenants_sees_neither_other_tenants_nor_machines_in_the_answer_of_another_process()
+    {
+        var ledger = new FederationLedger();
+        ledger.Do(new FederationCommand.JoinRegion(new RegionId("eu")));
+        ClientApplication[] all =
+            [Shop with { Groups = ["g"], Reads = [new(1, 2)] }, Shop with { Tenant = "globex" }, Shop with { Connections = 0 }];
+        var json = JsonSerializer.Serialize(new MeasureAnswer { Clients = new(all, 1, ["eu-2"], []) }, LedgerJson.Options);
+        var region = new FakeRegion("eu") { Measure = _ => JsonSerializer.Deserialize<MeasureAnswer>(json, LedgerJson.Options)! };
+        var survey = new ClientSurvey(new LedgerView(ledger), _ => region);
+
+        var own = await survey.ListAsync(new(["acme", "initech"]), null, null, TestContext.Current.CancellationToken);
+        Assert.True(own.Applications is [{ Tenant: "acme", Library: "kgo", Groups: ["g"] }]);
+        Assert.DoesNotContain("eu-2", Assert.Single(own.Unknown).Reason, StringComparison.Ordinal);
+        var whole = await survey.ListAsync(Audience.All, null, null, TestContext.Current.CancellationToken);
+        Assert.Equal(2, whole.Applications.Length);
+        Assert.Contains("eu-2", Assert.Single(whole.Unknown).Reason, StringComparison.Ordinal);
     }
 
     private static Instant At(int second) => new(second * TimeSpan.TicksPerSecond);

@@ -55,6 +55,7 @@ internal sealed class FederationRun(World world)
         world.Story.Tell($"{world.Plan}");
         await new SetUp(world, _fed).RunAsync();
         await _applications.CreateLocalTopicsAsync();
+        await (_applications.Followers?.SetUpAsync(_fed) ?? Task.CompletedTask);
         var audit = new Audit(world, _fed, new(world, _fed, _applications, Removals), _applications);
         await audit.BeginAsync();
         await _applications.ProveAsync();
@@ -63,6 +64,7 @@ internal sealed class FederationRun(World world)
             world.Story.Tell($"round {number}");
             var round = new Round(world);
             World.Watch(round.WatchFailoversAsync());
+            World.Watch(_applications.Followers?.WatchAsync(round) ?? Task.CompletedTask);
             await DisturbAsync(round);
             await audit.RunAsync(round);
         }

@@ -46,6 +46,9 @@ internal sealed class Machine(World world, string name, string region, IPAddress
 
     public bool IsStarted { get; private set; }
 
+    /// <summary>When its last process has begun to start.</summary>
+    public long BootedMs { get; private set; }
+
     /// <summary>The ledger as its gateway knows it; null if none runs.</summary>
     public FederationImage? Ledger => _host?.Regions is [var host] ? host.Find<GatewayPart>()?.Node.Options.Directory?.Image : null;
 
@@ -54,6 +57,7 @@ internal sealed class Machine(World world, string name, string region, IPAddress
     {
         if (--_outages == 0)
         {
+            BootedMs = World.NowMs;
             _process = new(name, address, world.Random.NextBits()) { SkewMs = SkewMs, IsKafka = Cluster is { IsKafka: true } };
             Scheduler.Current.Post(_process, () => World.Watch(ServeAsync()));
         }

@@ -7,6 +7,7 @@ internal static class MachineConfig
 {
     public const string Token = "the-token-of-the-simulated-operator";
     public const int GatewayPort = 9092;
+    public const int SignInPort = 9093;
     public const int HttpPort = 8080;
     public const int ApiPort = 8082;
     public const int LinkPort = 18080;
@@ -29,6 +30,13 @@ internal static class MachineConfig
         if (machine.Cluster is { } cluster)
         {
             file["broker"] = BrokerSection(machine, cluster, world);
+        }
+
+        if (world.Plan.Has(Feature.Followers) && machine.Roles.Contains("gateway"))
+        {
+            var tenants = new { bind = $"{machine.Address}:{SignInPort}", security = "sasl-plaintext" };
+            var number = world.GatewaysOf(machine.Region).IndexOf(machine);
+            file["gateway"] = new { number, listeners = new { clients = new { security = "open" }, tenants } };
         }
 
         file["cluster"] = new { bootstrap = brokers.Select(static broker => broker.BrokerAddress) };

@@ -24,6 +24,7 @@ internal enum Feature
     Deletions,
     Schemas,
     SecondLink,
+    Followers,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
@@ -74,9 +75,14 @@ internal sealed class Plan
     /// <summary>A local topic in the region with two clusters, for the client that bypasses the gateways.</summary>
     public const string DirectTopic = "direct";
 
-    public Plan(Prng random, Focus focus)
+    /// <summary>The topic of the clients that change regions. It keeps its mirrors.</summary>
+    public const string FollowedTopic = "events";
+
+    /// <param name="hasFollowers">They take no draw, so a seed has the same machines with and without them.</param>
+    public Plan(Prng random, Focus focus, bool hasFollowers)
     {
-        foreach (var feature in Enum.GetValues<Feature>().OrderBy(_ => random.NextBits()))
+        Features.UnionWith(focus.Has($"{Feature.Followers}", hasFollowers) ? [Feature.Followers] : []);
+        foreach (var feature in Enum.GetValues<Feature>().Except([Feature.Followers]).OrderBy(_ => random.NextBits()))
         {
             if (focus.Has($"{feature}", random.Chance(0.45)) && Features.All(other => CanCombine(feature, other)))
             {
@@ -159,6 +165,11 @@ internal sealed class Plan
         if (SharedRegion is { } shared)
         {
             Topics.Add(new(DirectTopic, shared) { IsLocal = true });
+        }
+
+        if (Has(Feature.Followers))
+        {
+            Topics.Add(full with { Name = FollowedTopic });
         }
 
         if (Has(Feature.Deletions))

@@ -7,6 +7,7 @@ using Broker.Node.Apis;
 using Broker.Node.Bundles;
 using Broker.Node.Partitions;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Clients;
 using Federation.Core.Connections;
 using Federation.Core.Cuts;
 using Federation.Core.Groups;
@@ -91,4 +92,13 @@ internal static class RevertedFixes
 
     [Hook(typeof(FailoverReadiness), nameof(FailoverReadiness.WhyNot), Bug = "FailoverToEmptyMirror")]
     public static string? IsAlwaysReady(object readiness, object topic) => null;
+
+    [Hook(typeof(ClientRouting), nameof(ClientRouting.ShiftOf), Bug = "FollowersWithoutShift")]
+    public static long NoShift(object routing, string region) => 0;
+
+    [Hook(typeof(ClientHandOver), "AwaitMembers", Bug = "SwitchIgnoresMembers")]
+    public static IEnumerable<RegionCall> AwaitNoMembers(object handOver) => [];
+
+    [Hook(typeof(ClientHandOver), "AwaitOffsets", Bug = "SwitchIgnoresOffsets")]
+    public static IEnumerable<RegionCall> AwaitNoOffsets(object handOver) => [];
 }

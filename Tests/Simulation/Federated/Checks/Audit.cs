@@ -30,8 +30,10 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         var (records, before) = (new RecordChecks(world, round), await TopicLogs.ReadAsync(world, isCommitted: true));
         await records.BeforeDecisionsAsync(before);
         TransactionChecks.RequireWhole(world, round, before);
+        applications.Followers?.RequireOrder(before);
 
         await advice.DecideAsync();
+        applications.Followers?.RestartIfNeeded();
         await applications.ProveAsync();
         var after = await TopicLogs.ReadAsync(world, isCommitted: true);
         records.AfterDecisions(before, after);
@@ -45,6 +47,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await Task.WhenAll(applications.Readers.Select(reader => _replicas.ReaderAsync(reader, round)));
         await (applications.Member is { } member ? _replicas.OffsetsAsync(member) : Task.CompletedTask);
         await (world.Plan.Has(Feature.Groups) ? _replicas.IdleGroupAsync(world.Plan["orders"]) : Task.CompletedTask);
+        await (applications.Followers?.RequireCaughtUpAsync(after) ?? Task.CompletedTask);
         await _settings.RequireUnchangedAsync();
         await new DeletionChecks(world, round).RequireAsync();
         await (applications.Schemas is { } schemas ? schemas.RequireAsync(round) : Task.CompletedTask);

@@ -16,7 +16,7 @@ internal sealed class ReplicaChecks(World world)
     public async Task ReaderAsync(EpochReader reader, Round round)
     {
         // The runbook says to restart the consumers there.
-        if (world.History.CopiedAgain.Contains(reader.Region))
+        if (world.History.CopiedAgain.Contains(reader.Followers?.Region ?? reader.Region))
         {
             reader.Rewind();
         }
@@ -39,7 +39,7 @@ internal sealed class ReplicaChecks(World world)
             var kept =
                 reader.Records.Except(log).Where(one => !reader.Topic.IsCompacted && world.History.Writes[one.Id].Transaction is null);
             var skipped = Latest(log.FindAll(one => world.History.Writes[one.Id].WasAudited == true)).Except(reader.Records);
-            return Difference($"the reader in {reader.Region}", skipped, kept);
+            return Difference($"the reader of {reader.Topic} in {reader.Region}", skipped, kept);
         });
     }
 

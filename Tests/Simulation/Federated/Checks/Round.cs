@@ -52,6 +52,8 @@ internal sealed class Round(World world)
 
     public bool Has(Fault kind) => Faults.Exists(fault => fault.Kind == kind);
 
+    public bool HasFailedOver(TopicPlan topic) => _failovers.Exists(one => one.Topic == topic);
+
     /// <summary>Replaces disks of a cluster, and notes which records that takes away.</summary>
     public void Damage(Fault fault, ClusterPlan cluster, int disks, Action replace)
     {

@@ -1,9 +1,14 @@
+using Tests.Simulation.Federated.Following;
+
 namespace Tests.Simulation.Federated.Clients;
 
 /// <summary>A client that repeats one step, and starts again after a request has failed.</summary>
 internal abstract class Application(World world)
 {
     private KafkaClient? _client;
+
+    /// <summary>Set if it goes where the gateways send it, instead of choosing its region.</summary>
+    public Followers? Followers { get; init; }
 
     protected World World => world;
 
@@ -13,7 +18,9 @@ internal abstract class Application(World world)
     /// <summary>Returns why the step has failed; null if it has not.</summary>
     public async Task<string?> TryStepAsync()
     {
-        if (ChooseRegion(_client?.Region) is var region && region != _client?.Region)
+        _client ??= Followers?.Connect(KafkaClient.DefaultDeliveryTimeoutMs);
+        var region = Followers?.Seed ?? ChooseRegion(_client?.Region);
+        if (region != _client?.Region)
         {
             _client?.Dispose();
             var gateway = world.Random.Pick(world.GatewaysOf(region));
@@ -34,7 +41,7 @@ internal abstract class Application(World world)
                 Restart();
             }
 
-            return $"{GetType().Name} in {region}: {e.Message}";
+            return $"{GetType().Name} {(Followers is null ? "in" : "that follows from")} {region}: {e.Message}";
         }
     }
 

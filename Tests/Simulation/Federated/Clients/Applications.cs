@@ -1,6 +1,7 @@
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Following;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -19,6 +20,13 @@ internal sealed class Applications
         _world = world;
         var (plan, orders) = (world.Plan, world.Plan["orders"]);
         _all.AddRange(plan.Regions.Select(region => new Producer(world, orders, region)));
+        if (plan.Has(Feature.Followers))
+        {
+            Followers = new(world);
+            _all.Add(new Producer(world, Followers.Topic, Followers.Seed) { Followers = Followers });
+            _all.Add(new EpochReader(world, Followers.Topic, Followers.Seed) { Followers = Followers });
+        }
+
         if (plan.Has(Feature.Transactions))
         {
             _all.Add(new HomeJob(world));
@@ -28,7 +36,7 @@ internal sealed class Applications
         {
             _all.Add(new Producer(world, plan["app-input"], world.Random.Pick(plan.Regions)));
             _all.Add(new Producer(world, plan["app-state"], plan.Home));
-            _all.Add(new BundleJob(world));
+            _all.Add(new BundleJob(world) { Followers = Followers });
         }
 
         if (plan.Has(Feature.Groups))
@@ -58,6 +66,8 @@ internal sealed class Applications
 
         _all.AddRange(plan.Regions.Select(region => new EpochReader(world, orders, region)));
     }
+
+    public Followers? Followers { get; }
 
     public GroupMember? Member { get; }
 

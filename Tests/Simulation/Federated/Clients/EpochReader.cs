@@ -1,10 +1,10 @@
 using Protocol.Wire;
-using Protocol.Wire.Messages;
 
 namespace Tests.Simulation.Federated.Clients;
 
 /// <summary>
-/// Reads a topic's first partition in one region. Like the Java client, it checks its position when the leader epoch changes.
+/// Reads a topic's first partition in one region, or as a follower. Like the Java client, it checks its position when the leader epoch
+/// changes.
 /// </summary>
 internal sealed class EpochReader(World world, TopicPlan topic, string region) : Application(world)
 {
@@ -50,6 +50,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         {
             // Only a log that is copied again may end below a position without a new leader epoch. Then: auto.offset.reset=earliest.
             var isExplained = World.Plan.Has(Feature.ApacheKafka) || World.History.HasCopiedLogs;
+            Invariant.Require("F2", Followers is null || !World.IsCalm, $"without a fault, a follower is out of range at {_position}");
             Invariant.Require("N5", isExplained, $"in {Region}, the reader's position {_position} is out of range");
             Rewind();
         }
@@ -60,9 +61,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
     /// <summary>Goes back to where the epoch of its last record ends. Returns the leader's epoch.</summary>
     private async Task<int> ValidateAsync(KafkaClient client)
     {
-        var describe = new MetadataRequest { Topics = [new() { Name = topic.Name }], AllowAutoTopicCreation = false };
-        var metadata = await client.CallAsync(describe, 12, static (MetadataResponse answer) => answer.Topics[0].ErrorCode);
-        var epoch = metadata.Topics[0].Partitions.Single(static partition => partition.PartitionIndex == 0).LeaderEpoch;
+        var epoch = await client.LeaderEpochAsync(topic.Name, partition: 0);
 
         // The Java client would ignore such metadata for ever.
         Invariant.Require("N5", !World.IsCalm || epoch >= _highestEpoch, $"in {Region}, the leader epoch goes back to {epoch}");
@@ -72,16 +71,14 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
             return epoch;
         }
 
-        var request = new OffsetForLeaderEpochRequest { ReplicaId = -1, Topics = [new() { Topic = topic.Name }] };
-        request.Topics[0].Partitions.Add(new() { CurrentLeaderEpoch = epoch, LeaderEpoch = _lastEpoch });
-        var ends = await client.CallAsync(request, 4, static (OffsetForLeaderEpochResponse ends) => ends.Topics[0].Partitions[0].ErrorCode);
-        var end = ends.Topics[0].Partitions[0];
-        Story.Detail($"the reader in {Region} is at {_position}; in epoch {epoch}, its epoch {_lastEpoch} ends at {end.EndOffset}");
-        if (end.EndOffset < _position)
+        var end = await client.EndOfEpochAsync(topic.Name, partition: 0, _lastEpoch, epoch);
+        Story.Detail($"the reader in {Region} is at {_position}; in epoch {epoch}, its epoch {_lastEpoch} ends at {end.Offset}");
+        if (end.Offset < _position)
         {
+            Invariant.Require("F2", Followers is null || !World.IsCalm, $"without a fault, a follower goes back to {end.Offset}");
             World.Story.Count("truncations that readers noticed");
-            Records.RemoveAll(record => record.Offset >= end.EndOffset);
-            (_position, _lastEpoch) = (Math.Max(0, end.EndOffset), end.LeaderEpoch);
+            Records.RemoveAll(record => record.Offset >= end.Offset);
+            (_position, _lastEpoch) = (Math.Max(0, end.Offset), end.Epoch);
         }
 
         return epoch;

@@ -16,10 +16,11 @@ internal sealed class RequestFailedException(ApiKey? api, ErrorCode error) : Exc
 }
 
 /// <summary>A connection to a region's gateway, with one request at a time. It retries as Kafka's clients do.</summary>
-internal sealed class KafkaClient(World world, string region) : IDisposable
+internal class KafkaClient(World world, string region) : IDisposable
 {
+    public const int DefaultDeliveryTimeoutMs = 20_000;
+
     private const int RequestTimeoutMs = 10_000;
-    private const int DeliveryTimeoutMs = 20_000;
 
     private static readonly ErrorCode[] Retriable =
     [
@@ -40,6 +41,16 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
     /// <summary>The library that it names to the gateway; null for none.</summary>
     public string? Software { get; init; }
 
+    /// <summary>Its credential; null on the open listener.</summary>
+    public BrokerAccess? Access { get; init; }
+
+    /// <summary>For how long it repeats a request; negative for a single attempt.</summary>
+    public int DeliveryTimeoutMs { get; init; } = DefaultDeliveryTimeoutMs;
+
+    protected World World { get; } = world;
+
+    public static bool IsRetriable(ErrorCode error) => Retriable.Contains(error);
+
     /// <summary>Throws <see cref="RequestFailedException"/> unless an answer has no error.</summary>
     public async Task<TResponse> CallAsync<TRequest, TResponse>(
         TRequest request, short version, Func<TResponse, short> errorOf, Action? retries = null)
@@ -57,7 +68,8 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
             }
 
             Story.Detail($"{TRequest.Key} in {region}: {error}");
-            if (!Retriable.Contains(error) || World.NowMs > endMs)
+            OnError(TRequest.Key, error);
+            if (!IsRetriable(error) || World.NowMs > endMs)
             {
                 throw new RequestFailedException(TRequest.Key, error);
             }
@@ -71,13 +83,21 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
         }
     }
 
-    public void Dispose()
+    public virtual async Task<int> LeaderEpochAsync(string topic, int partition)
+    {
+        var describe = new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false };
+        var metadata = await CallAsync(describe, 12, static (MetadataResponse answer) => answer.Topics[0].ErrorCode);
+        return metadata.Topics[0].Partitions.Single(one => one.PartitionIndex == partition).LeaderEpoch;
+    }
+
+    public virtual void Dispose()
     {
         _stream?.Dispose();
         (_stream, _frames) = (null, null);
     }
 
-    private async Task<TResponse?> SendAsync<TRequest, TResponse>(TRequest request, short version)
+    /// <summary>One attempt. Returns null without an answer.</summary>
+    public virtual async Task<TResponse?> SendAsync<TRequest, TResponse>(TRequest request, short version)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : class, IWireMessage<TResponse>, new()
     {
@@ -90,6 +110,7 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
                 var hello = new ApiVersionsRequest { ClientSoftwareName = Software ?? "", ClientSoftwareVersion = "1" };
                 await (Software is null ? Task.CompletedTask
                     : _frames.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(hello, 3, timeout.Token));
+                await (Access?.SignInAsync(_frames, timeout.Token) ?? Task.CompletedTask);
             }
 
             return await _frames.CallAsync<TRequest, TResponse>(request, version, timeout.Token);
@@ -99,5 +120,9 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
             Dispose();
             return null;
         }
+    }
+
+    protected virtual void OnError(ApiKey? api, ErrorCode error)
+    {
     }
 }

@@ -64,15 +64,28 @@ internal static class Reads
     }
 
     /// <summary>A group's offset in the first partition; -1 if it has none.</summary>
-    public static async Task<long> CommittedAsync(this KafkaClient client, string group, TopicPlan topic)
+    public static async Task<long> CommittedAsync(this KafkaClient client, string group, TopicPlan topic) =>
+        (await client.CommittedAsync(group, topic.Name, partition: 0)).Offset;
+
+    public static async Task<(long Offset, int Epoch)> CommittedAsync(this KafkaClient client, string group, string topic, int partition)
     {
         var request = new OffsetFetchRequest
         {
-            GroupId = group, RequireStable = true, Topics = [new() { Name = topic.Name, PartitionIndexes = [0] }],
+            GroupId = group, RequireStable = true, Topics = [new() { Name = topic, PartitionIndexes = [partition] }],
         };
         var answer = await client.CallAsync(request, 7, static (OffsetFetchResponse answer) =>
             answer.ErrorCode != 0 ? answer.ErrorCode : answer.Topics[0].Partitions[0].ErrorCode);
-        return answer.Topics[0].Partitions[0].CommittedOffset;
+        return (answer.Topics[0].Partitions[0].CommittedOffset, answer.Topics[0].Partitions[0].CommittedLeaderEpoch);
+    }
+
+    /// <summary>Where the records of a leader epoch end, or those of the last one before it.</summary>
+    public static async Task<(long Offset, int Epoch)> EndOfEpochAsync(
+        this KafkaClient client, string topic, int partition, int epoch, int currentEpoch)
+    {
+        var request = new OffsetForLeaderEpochRequest { ReplicaId = -1, Topics = [new() { Topic = topic }] };
+        request.Topics[0].Partitions.Add(new() { Partition = partition, CurrentLeaderEpoch = currentEpoch, LeaderEpoch = epoch });
+        var ends = await client.CallAsync(request, 4, static (OffsetForLeaderEpochResponse ends) => ends.Topics[0].Partitions[0].ErrorCode);
+        return (ends.Topics[0].Partitions[0].EndOffset, ends.Topics[0].Partitions[0].LeaderEpoch);
     }
 
     public static Fetched Parse(FetchResponse.FetchableTopicResponse.PartitionData data, long offset)

@@ -77,6 +77,11 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return "the tenant's move does not end";
         }
 
+        if (applications.Followers?.Routing.Change is not null)
+        {
+            return "the switch of the clients does not end";
+        }
+
         // On Apache Kafka, a replica is cut by discarding its fork.
         static bool AwaitsDiscard(FederatedTopic topic, ReplicaCut cut) =>
             topic.Forks.Any(fork => fork.Region == cut.Region && fork is { InTopic: not null, State: not ForkState.Discarded });

@@ -2,6 +2,7 @@ using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Following;
 
 namespace Tests.Simulation.Federated.Operating;
 
@@ -22,6 +23,11 @@ internal enum Command
     RemoveRegion,
     DeleteRecords,
     DeleteTopic,
+
+    // These and only these need followers.
+    SwitchClients,
+    SwitchBack,
+    DrainClients,
 }
 
 /// <summary>An operator who gives random commands during a round. The product may refuse each of them.</summary>
@@ -73,6 +79,10 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.ChangeFailover => world.Plan.Regions.Count > 2 ? 2 : 0,
         Command.DeleteRecords or Command.DeleteTopic => world.Plan.Has(Feature.Deletions) ? 3 : 0,
         Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
+        >= Command.SwitchClients when applications.Followers is null => 0,
+        Command.SwitchClients => 8,
+        Command.SwitchBack => applications.Followers!.Routing.Routes.WithoutReturns().Switches.IsEmpty ? 0 : 10,
+        Command.DrainClients => 3,
         _ => 1,
     };
 
@@ -100,6 +110,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.RemoveRegion => removals.RemoveRegionAsync(round, region),
         Command.DeleteRecords => removals.DeleteRecordsAsync(round),
         Command.DeleteTopic => removals.ReplaceTopicAsync(region),
+        >= Command.SwitchClients => SendFollowersAsync(applications.Followers!, command, region),
         _ => fed.RunAsync(ArgumentsOf(command), region),
     };
 
@@ -111,13 +122,28 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.CleanUpTenant => $"tenant clean-up demo --cluster {OldCopies().First()} "
             + (round.Has(Fault.DirectWrites) ? "" : Sometimes("--accept-loss")),
         Command.DrainRegion => $"region drain {world.HomeOf(_orders)} {Sometimes("--accept-wait")}",
-        Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss",
+        Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss "
+            + (applications.Followers is null ? "" : Sometimes("--clients")),
         Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
         Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
         Command.ChangeFailover =>
             $"topic alter orders --failover {(world.Find(_orders)!.Failover == FailoverMode.Auto ? "manual" : "auto")}",
         _ => $"topic alter orders --partitions {world.Find(_orders)!.Partitions + 1}",
     };
+
+    private Task<int> SendFollowersAsync(Followers followers, Command command, string region)
+    {
+        followers.AreSent = true;
+        var to = world.Random.Pick(world.Plan.Regions.Except([followers.Region]));
+        var change = $"clients switch --tenant demo {Sometimes($"--principal {Followers.Principal}")} {Sometimes("--skip-unreachable")}";
+        var arguments = command switch
+        {
+            Command.SwitchClients => $"{change} --to {to} {Sometimes($"--from {followers.Region}")}",
+            Command.SwitchBack => $"{change} --back",
+            _ => $"region drain {followers.Region} --clients {Sometimes("--accept-wait")}",
+        };
+        return fed.RunAsync(arguments, region);
+    }
 
     /// <summary>Most moves back to Apache Kafka continue the old copy, and some of these are cancelled.</summary>
     private async Task<int> MoveTenantAsync(ClusterPlan to, string region)

@@ -1,5 +1,6 @@
 using Federation.Cli;
 using Protocol.Contracts.Control;
+using Protocol.Transport;
 
 namespace Tests.Simulation.Federated.Operating;
 
@@ -38,6 +39,15 @@ internal sealed class Fed(World world)
         {
             return null;
         }
+    }
+
+    public async Task<BrokerAccess> CreateCredentialAsync(string name)
+    {
+        using var client = new ControlClient(UrlOf(world.Plan.Home));
+        var (json, body) = (TenantJson.Default, new CreateCredentialBody { Name = name });
+        var issued = await client.PostAsync(
+            "/v1/tenants/demo/credentials", body, json.CreateCredentialBody, json.IssuedCredential, CancellationToken.None);
+        return new() { User = issued.Value.Username, Password = issued.Value.Password, Mechanism = BrokerAccess.ScramSha256 };
     }
 
     private Uri UrlOf(string region) => new($"http://{world.ControlOf(region).Address}:{MachineConfig.ApiPort}");

@@ -1,4 +1,5 @@
 using System.Reflection;
+using Tests.Simulation.Federated.Following;
 using Tests.Simulation.Federated.Network;
 
 namespace Tests.Simulation.Federated.Runtime;
@@ -15,7 +16,7 @@ internal sealed class HookAttribute(string type, string method, string assembly 
     private static readonly Type[] Classes =
     [
         typeof(ClockHooks), typeof(ThreadHooks), typeof(RandomHooks), typeof(DiskHooks), typeof(NetworkHooks), typeof(SocketHooks),
-        typeof(BusyTopics), typeof(LargeLogs), typeof(KafkaStandIn), typeof(BugHooks), typeof(RevertedFixes),
+        typeof(BusyTopics), typeof(LargeLogs), typeof(KafkaStandIn), typeof(StayingClients), typeof(BugHooks), typeof(RevertedFixes),
     ];
 
     public HookAttribute(Type type, string method)

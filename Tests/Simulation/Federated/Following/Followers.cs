@@ -1,0 +1,158 @@
+using Federation.Core.Clients;
+using Protocol.Transport;
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Operating;
+
+namespace Tests.Simulation.Federated.Following;
+
+/// <summary>
+/// The clients that go where the gateways send them. They share a principal and a seed. Their group also runs during audits, so that its
+/// sessions end only through faults and commands.
+/// </summary>
+internal sealed class Followers(World world)
+{
+    public const string Principal = "follower";
+
+    private const int MaxPauseMs = 800;
+    private const int PollMs = 20;
+
+    private readonly List<FollowingClient> _clients = [];
+    private readonly List<Member> _members = [];
+    private readonly List<Loss> _losses = [];
+    private Round? _round;
+    private bool _isAuditing;
+
+    /// <summary>The region of their only configured address.</summary>
+    public string Seed { get; } = world.Random.Chance(0.75) ? world.Plan.Home : world.Random.Pick(world.Plan.Regions);
+
+    public TopicPlan Topic => world.Plan[Plan.FollowedTopic];
+
+    public BrokerAccess? Access { get; private set; }
+
+    public Readings Readings => field ??= new(world, this);
+
+    public ClientRouting Routing => ClientRouting.Of(world.Ledger, "demo");
+
+    /// <summary>The region to which the ledger sends them.</summary>
+    public string Region => Routing.Routes.RegionOf(Principal, Seed);
+
+    /// <summary>Whether the operator has given a command in this round that may move them.</summary>
+    public bool AreSent { get; set; }
+
+    /// <summary>Whether a cluster or the ledger may have forgotten epochs, members and commits in this round.</summary>
+    public bool MayBeginAgain => _round is { } round
+        && (round.LosesDisks || round.Has(Fault.OldLedger) || round.RemovedRegion is not null || world.History.CopiedAgain.Count > 0);
+
+    /// <summary>Whether they have left a region without a hand-over in this round, or a failover has shortened their topic.</summary>
+    public bool MayLoseCommits => _losses.Count > 0 || _round?.HasFailedOver(Topic) == true;
+
+    public FollowingClient Connect(int deliveryTimeoutMs)
+    {
+        _clients.Add(new(world, this) { DeliveryTimeoutMs = deliveryTimeoutMs });
+        return _clients[^1];
+    }
+
+    public async Task SetUpAsync(Fed fed)
+    {
+        Access = await fed.CreateCredentialAsync(Principal);
+        var standby = $"standby {world.Random.Pick(world.Plan.Regions.Except([Seed]))} --region {Seed} --principal {Principal}";
+        await fed.UntilDoneAsync($"clients {(world.Random.Chance(0.7) ? standby : "follow on")} --tenant demo");
+        var isClassic = world.Random.Chance(0.5);
+        world.Story.Tell($"the followers begin in {Seed}, with the {(isClassic ? "classic" : "consumer")} protocol");
+        foreach (var id in (string[])["first", "second"])
+        {
+            _members.Add(isClassic ? new ClassicMember(this) : new ConsumerMember(this, id));
+            World.Watch(RunAsync(_members[^1]));
+        }
+    }
+
+    /// <summary>Only a command or a failover moves them. So a region that returns takes none back (F4).</summary>
+    public async Task WatchAsync(Round round)
+    {
+        (_round, AreSent) = (round, false);
+        _losses.Clear();
+        for (var before = Region; !round.IsOver; await Task.Delay(PollMs))
+        {
+            if (Region == before)
+            {
+                continue;
+            }
+
+            world.Story.Tell($"the followers are sent from {before} to {Region}");
+            world.Story.Count(Routing.IsAfterLoss ? "followers sent away after a loss" : "followers handed over");
+            var isExplained = AreSent || round.Has(Fault.OldLedger) || (Routing.IsAfterLoss && !world.IsCalm);
+            Invariant.Require("F4", isExplained, $"without a command or a loss, {Region} takes the followers from {before}");
+            if (Routing.IsAfterLoss)
+            {
+                var isFenced = world.Ledger.Topics.Values.Any(
+                    topic => topic is { IsLeased: true, Move: { Cause: not null, IsRestore: false } move } && move.From.Name == before);
+                _losses.Add(new(before, Routing.Number, World.NowMs, isFenced));
+            }
+
+            before = Region;
+        }
+    }
+
+    /// <summary>The loss of a gateway's region that it did not know of; null for none.</summary>
+    public Loss? LossAfter(GatewayView gateway) => _losses.Find(loss => loss.Region == gateway.Region
+        && gateway.Routing.Number <= loss.Number && gateway.Routing.Routes.Serves(Principal, loss.Region));
+
+    /// <summary>A gateway gives them no records if it knows that they have left, or has to assume it (F4).</summary>
+    public void RequireServing(GatewayView gateway)
+    {
+        var (serves, bootedMs) = ($"{gateway.Machine.Name} serves a follower", gateway.Machine.BootedMs);
+        Invariant.Require("F4", !gateway.IsCurrent || gateway.Region == Region || MayBeginAgain, $"{serves} that belongs to {Region}");
+        if (gateway.Region != Region && LossAfter(gateway) is { } loss && gateway.Routing.Routes.SpareOf(Principal, loss.Region) is not null)
+        {
+            var hasJustReturned = bootedMs > loss.AtMs && World.NowMs < bootedMs + CutOffWatch.Patience.TotalMilliseconds;
+            Invariant.Require("F4", !hasJustReturned, $"{serves} after its start, before it has the ledger");
+            Invariant.Require("F4", !loss.IsFenced || gateway.SentMs < loss.AtMs, $"{serves} after its lease has ended");
+        }
+    }
+
+    /// <summary>The Java client has to be restarted if a cluster or the ledger has forgotten its leader epochs.</summary>
+    public void RestartIfNeeded() => _clients.FindAll(_ => MayBeginAgain).ForEach(static client => client.ForgetEpochs());
+
+    /// <summary>The producer's records are in the order in which it has sent them (F2).</summary>
+    /// <param name="logs">From before forks are appended.</param>
+    public void RequireOrder(TopicLogs logs)
+    {
+        var acknowledged = logs.Records[Topic]
+            .FindAll(one => world.History.Writes[one.Id] is { WasAudited: null } write && write.Offset == one.Offset);
+        foreach (var (earlier, later) in acknowledged.Zip(acknowledged.Skip(1)))
+        {
+            Invariant.Require("F2", earlier.Partition != later.Partition || earlier.Id < later.Id, $"{earlier} has overtaken {later}");
+        }
+    }
+
+    /// <summary>Both members work in the region that the ledger names (F4), and have read and committed all records (F2).</summary>
+    public async Task RequireCaughtUpAsync(TopicLogs logs)
+    {
+        var beganMs = World.NowMs;
+        bool Works(Member member) => member.Confirmed?.SentMs > beganMs && member.Confirmed.Region == Region
+            && member.Owned is [var owned] && owned.Position?.Offset == owned.Committed
+            && !logs.Records[Topic].Exists(record => record.Partition == owned.Partition && record.Offset >= owned.Committed);
+
+        _isAuditing = true;
+        await World.EventuallyAsync("F4", () => Task.FromResult(_members.Where(member => !Works(member))
+            .Select(member => $"a member does not work in {Region}. It is in {member.Confirmed?.Region}, and has got {member.Failure}")
+            .FirstOrDefault()));
+        await World.EventuallyAsync(
+            "F2", () => Task.FromResult(Readings.FirstUnread(logs) is { } record ? $"the group has skipped {record}" : null));
+        _isAuditing = false;
+    }
+
+    private async Task RunAsync(Member member)
+    {
+        while (true)
+        {
+            await member.StepAsync(commits: _isAuditing || world.Random.Chance(0.15));
+            await Task.Delay(1 + world.Random.Next(MaxPauseMs));
+        }
+    }
+
+    /// <summary>The followers have left a region without a hand-over.</summary>
+    /// <param name="Number">That of the routes which have sent them away.</param>
+    /// <param name="IsFenced">The region's lease had ended.</param>
+    internal sealed record Loss(string Region, long Number, long AtMs, bool IsFenced);
+}

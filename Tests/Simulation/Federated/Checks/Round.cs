@@ -158,7 +158,7 @@ internal sealed class Round(World world)
                     && _failovers.Exists(one => one.Topic == topic && now.CutOf(one.From) is not null))
                 {
                     var held = OnAnyBroker(world.ClusterIn(now.Home.Name)).Concat(_removed);
-                    FailoverChecks.RequireReport(world, topic, now, held.Concat(WrittenAfterReturn(topic)));
+                    FailoverChecks.RequireReport(world, topic, now, held.Concat(WrittenAfterReturn(topic)).Concat(InForks(now)));
                 }
             }
         }
@@ -207,6 +207,11 @@ internal sealed class Round(World world)
     private IEnumerable<int> WrittenAfterReturn(TopicPlan topic) => _failovers
         .Where(one => one.Topic == topic && world.ClusterIn(one.From.Name).IsKafka)
         .SelectMany(one => OnAnyBroker(world.ClusterIn(one.From.Name)).Where(id => world.History.Writes[id].SentMs > one.RejoinedMs));
+
+    /// <summary>The records of forks that stay in their replica on Apache Kafka. These need no loss report.</summary>
+    private IEnumerable<int> InForks(FederatedTopic topic) => topic.Forks.Where(static fork => fork.InTopic is not null)
+        .SelectMany(fork => OnAnyBroker(world.ClusterIn(fork.Region.Name)).Where(id => world.History.Writes[id] is var write
+            && fork.Waiting().Any(range => range.Partition == write.Partition && range.From <= write.Offset && write.Offset < range.To)));
 
     /// <summary>The records on the target of the tenant's move, or in an old copy that the operator keeps.</summary>
     private IEnumerable<int> InKeptCopy(string region) =>

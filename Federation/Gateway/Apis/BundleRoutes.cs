@@ -17,6 +17,10 @@ internal static class BundleRoutes
     /// <summary>The bundle of a topic, which need not exist; null if there is none.</summary>
     public static FederatedBundle? OfTopic(GatewayRequest r, string? topic) => topic is null ? null : r.Connection.Image?.BundleOfTopic(r.Tenant.Names.Tenant.Name, topic);
 
+    /// <summary>Whether a group's offsets have to travel without leader epochs: see <see cref="CommittedEpochs"/>.</summary>
+    public static bool HasOtherEpochs(GatewayRequest r, string group) => OfId(r, group) is { } bundle
+        && CommittedEpochs.Differ(r.Connection.Image!.Topics.GetValueOrDefault(bundle.LogClusterName), r.Tenant.View.Region);
+
     /// <summary>The cluster of a bundle's home, or this region's without a bundle. Null while the bundle moves, or the home's address is unknown.</summary>
     public static UpstreamCluster? ClusterOf(GatewayRequest r, FederatedBundle? bundle) =>
         bundle is null || r.Connection.Image?.Topics.GetValueOrDefault(bundle.LogClusterName) is not { } log ? r.Cluster

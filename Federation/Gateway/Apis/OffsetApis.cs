@@ -1,4 +1,5 @@
 using Federation.Core.ApacheKafka;
+using Federation.Core.Bundles;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
@@ -39,6 +40,11 @@ internal sealed class OffsetCommitApi : CoordinatorApi<OffsetCommitRequest, Offs
 
     protected override ValueTask<Answer> ServeAsync(GatewayRequest r, OffsetCommitRequest request)
     {
+        if (BundleRoutes.HasOtherEpochs(r, request.GroupId))
+        {
+            CommittedEpochs.Remove(request);
+        }
+
         r.Connection.NoteUse(UseKind.Commit, request.GroupId);
         return base.ServeAsync(r, request);
     }
@@ -124,8 +130,14 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
     {
         // On Apache Kafka, another region's commit has its time in the metadata.
         static string? Own(string? metadata) => metadata is null ? null : ImportedCommits.Read(metadata).Metadata;
+        string NameOf(string? group) => r.Tenant.Names.ToTenant(group ?? ((OffsetFetchRequest)r.Message!).GroupId);
 
         r.Tenant.Filter.Offsets(response);
+        if (BundleRoutes.Exist(r))
+        {
+            CommittedEpochs.Remove(response, group => BundleRoutes.HasOtherEpochs(r, NameOf(group)));
+        }
+
         response.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.Metadata = Own(partition.Metadata)));
         response.Groups.ForEach(static group => group.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.Metadata = Own(partition.Metadata))));
     }

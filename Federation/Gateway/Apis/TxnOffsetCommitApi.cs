@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
@@ -46,6 +47,11 @@ internal sealed class TxnOffsetCommitApi : CoordinatorApi<TxnOffsetCommitRequest
             }
 
             r.Connection.CheckedProducer = (request.TransactionalId, request.ProducerId);
+        }
+
+        if (BundleRoutes.HasOtherEpochs(r, request.GroupId))
+        {
+            CommittedEpochs.Remove(request);
         }
 
         r.Connection.NoteUse(UseKind.Commit, request.GroupId);

@@ -1,6 +1,8 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Moves;
 using Federation.Core.RegionControl;
+using Kernel.Ids;
 using Kernel.Machines;
 using static Federation.Core.RegionControl.RegionCall;
 using static Federation.Core.TenantMoves.TenantCall;
@@ -21,13 +23,25 @@ internal sealed class TenantTransactions(MoveRun run, TimeSpan readPause) : ITra
     /// <summary>All transactional ids at the last reading.</summary>
     public IReadOnlyList<TransactionSample> Ids { get; private set; } = [];
 
+    /// <summary>
+    /// A commit that a bundle's failover has interrupted stays prepared in the old home until the bundle returns. The new home has decided
+    /// about it, so a move does not wait for it.
+    /// </summary>
+    public static bool IsAwaited(TransactionSample id, FederationImage image, RegionId region)
+    {
+        var (tenant, name) = QualifiedName.Parse(id.Id);
+        var isDecidedElsewhere = image.BundleOfId(tenant, name) is { } bundle && image.LogOf(bundle).Home != region;
+        return id.IsOngoing || (id.IsEnding && !isDecidedElsewhere);
+    }
+
     public IEnumerable<RegionCall> Read(Action<TransactionReading> result)
     {
         var read = new ReadTransactions(run.Tenant) { Cluster = run.From };
         run.Awaited = $"{run.From} has not described the tenant's transactions";
         yield return read;
         Ids = read.Result;
-        var open = Ids.Where(id => (id.IsOngoing || id.IsEnding) && run.Bug != MoveBug.TransactionsNotAwaited).Select(Awaited).ToList();
+        var open = Ids.Where(id => IsAwaited(id, run.Machine.Image, run.Machine.Region) && run.Bug != MoveBug.TransactionsNotAwaited)
+            .Select(Awaited).ToList();
         run.Awaited = open is [var first, ..] ? MoveProcedure.WhyOpen(first.Id) : run.Awaited;
         result(new(open, IsLate: run.Machine.Now - _since >= TimeSpan.FromMilliseconds(Wait.MaxPauseMs)));
     }

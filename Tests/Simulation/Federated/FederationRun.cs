@@ -86,6 +86,7 @@ internal sealed class FederationRun(World world)
         await Task.WhenAll([.. drawn.Select(static fault => fault()), commands.RunSomeAsync()]);
         await Removals.AddRegionAgainAsync(round);
         await commands.LimitLinksAsync("none");
+        await (_applications.Followers?.AwaitDrillAsync() ?? Task.CompletedTask);
         await Task.Delay(CalmMs);
         await _applications.StopAsync();
         if (round.Faults.Count > 0)

@@ -1,4 +1,5 @@
 using Federation.Core.Clients;
+using Federation.Core.Drills;
 using Protocol.Transport;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Operating;
@@ -14,6 +15,7 @@ internal sealed class Followers(World world)
     public const string Principal = "follower";
 
     private const int MaxPauseMs = 800;
+    private const int DrillMs = 40_000;
     private const int PollMs = 20;
 
     private readonly List<FollowingClient> _clients = [];
@@ -36,15 +38,18 @@ internal sealed class Followers(World world)
     /// <summary>The region to which the ledger sends them.</summary>
     public string Region => Routing.Routes.RegionOf(Principal, Seed);
 
+    public bool IsDrilled => Drill.RunningOf(world.Ledger, "demo") is not null;
+
     /// <summary>Whether the operator has given a command in this round that may move them.</summary>
     public bool AreSent { get; set; }
 
     /// <summary>Whether a cluster or the ledger may have forgotten epochs, members and commits in this round.</summary>
-    public bool MayBeginAgain => _round is { } round
-        && (round.LosesDisks || round.Has(Fault.OldLedger) || round.RemovedRegion is not null || world.History.CopiedAgain.Count > 0);
+    public bool MayBeginAgain => MayLoseLogs || _round?.Has(Fault.OldLedger) == true;
 
     /// <summary>Whether they have left a region without a hand-over in this round, or a failover has shortened their topic.</summary>
     public bool MayLoseCommits => _losses.Count > 0 || _round?.HasFailedOver(Topic) == true;
+
+    private bool MayLoseLogs => _round is { LosesDisks: true } or { RemovedRegion: not null } || world.History.CopiedAgain.Count > 0;
 
     public FollowingClient Connect(int deliveryTimeoutMs)
     {
@@ -93,6 +98,16 @@ internal sealed class Followers(World world)
         }
     }
 
+    /// <summary>Lets the clients work through a drill. One that takes longer may need the operator's advice first.</summary>
+    public async Task AwaitDrillAsync()
+    {
+        var endMs = World.NowMs + DrillMs;
+        while (IsDrilled && World.NowMs < endMs)
+        {
+            await Task.Delay(MaxPauseMs);
+        }
+    }
+
     /// <summary>The loss of a gateway's region that it did not know of; null for none.</summary>
     public Loss? LossAfter(GatewayView gateway) => _losses.Find(loss => loss.Region == gateway.Region
         && gateway.Routing.Number <= loss.Number && gateway.Routing.Routes.Serves(Principal, loss.Region));
@@ -110,8 +125,8 @@ internal sealed class Followers(World world)
         }
     }
 
-    /// <summary>The Java client has to be restarted if a cluster or the ledger has forgotten its leader epochs.</summary>
-    public void RestartIfNeeded() => _clients.FindAll(_ => MayBeginAgain).ForEach(static client => client.ForgetEpochs());
+    /// <summary>The Java client has to be restarted if a cluster has forgotten its leader epochs.</summary>
+    public void RestartIfNeeded() => _clients.FindAll(_ => MayLoseLogs).ForEach(static client => client.ForgetEpochs());
 
     /// <summary>The producer's records are in the order in which it has sent them (F2).</summary>
     /// <param name="logs">From before forks are appended.</param>

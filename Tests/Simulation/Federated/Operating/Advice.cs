@@ -14,7 +14,9 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
 {
     /// <summary>These stay until the operator has decided about forks and loss reports.</summary>
     private static readonly string[] Decisions =
-        ["fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck", "mirror-removal-waiting"];
+    [
+        "fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck", "mirror-removal-waiting", "drill-stuck",
+    ];
 
     /// <summary>Returns when only forks and loss reports are left.</summary>
     public Task RepairAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: false));
@@ -80,6 +82,11 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         if (applications.Followers?.Routing.Change is not null)
         {
             return "the switch of the clients does not end";
+        }
+
+        if (applications.Followers is { IsDrilled: true } && decides)
+        {
+            return "the drill does not end";
         }
 
         // On Apache Kafka, a replica is cut by discarding its fork.

@@ -28,6 +28,7 @@ internal enum Command
     SwitchClients,
     SwitchBack,
     DrainClients,
+    Drill,
 }
 
 /// <summary>An operator who gives random commands during a round. The product may refuse each of them.</summary>
@@ -82,7 +83,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         >= Command.SwitchClients when applications.Followers is null => 0,
         Command.SwitchClients => 8,
         Command.SwitchBack => applications.Followers!.Routing.Routes.WithoutReturns().Switches.IsEmpty ? 0 : 10,
-        Command.DrainClients => 3,
+        Command.DrainClients or Command.Drill => 4,
         _ => 1,
     };
 
@@ -140,6 +141,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         {
             Command.SwitchClients => $"{change} --to {to} {Sometimes($"--from {followers.Region}")}",
             Command.SwitchBack => $"{change} --back",
+            Command.Drill => $"drill --tenant demo --lose {followers.Region} --to {to} --duration 3s --no-wait",
             _ => $"region drain {followers.Region} --clients {Sometimes("--accept-wait")}",
         };
         return fed.RunAsync(arguments, region);

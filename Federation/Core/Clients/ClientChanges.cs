@@ -17,6 +17,7 @@ internal sealed class ClientChanges
     private static readonly TimeSpan ArrivalAfterLoss = TimeSpan.FromMinutes(5);
 
     private const int MaxNamedGroups = 20;
+    private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
 
     private readonly RegionMachine _machine;
@@ -71,22 +72,39 @@ internal sealed class ClientChanges
             tenant, routing.Number, all.Failure?.Message, shifts, removed.Count > 0 ? removed : null));
     }
 
-    private IEnumerable<RegionCall> Settle(string tenant, ClientRouting routing)
+    /// <summary>Records who was in a region before a loss sent others there. The way back would otherwise take them along.</summary>
+    private IEnumerable<RegionCall> RecordResidents(string tenant, ClientRouting routing, string region)
     {
-        if (routing is { IsAfterLoss: true, Routes.Switches: [.., { IsReturn: false, To: var to }] })
+        var end = _machine.Now + Arrival;
+        while (_machine.Now < end && ClientRouting.Of(_machine.Image, tenant).Number == routing.Number)
         {
-            var read = new ReadClients(new(to), tenant) { Limit = ClientHandOver.AnswerLimit, MayFail = true };
+            var read = new ReadClients(new(region), tenant) { Limit = ClientHandOver.AnswerLimit, MayFail = true };
             yield return read;
-            List<ClientOrigin> residents = read.Failure is not null ? [] :
+            if (read.Failure is not null)
+            {
+                yield return new Pause(AskEvery);
+                continue;
+            }
+
+            List<ClientOrigin> residents =
             [
                 .. read.Result.Applications.Where(client => client.Connections > 0 && client.SinceMs < routing.ChangedMs)
                     .Select(static client => client.Principal).Distinct()
                     .Where(principal => principal.Length is > 0 and <= ClientRules.MaxPrincipalChars)
-                    .Where(principal => routing.Routes.StandbyOf(principal)?.Standby != to)
-                    .Take(ClientRules.MaxRules).Select(principal => new ClientOrigin(principal, to)),
+                    .Where(principal => routing.Routes.StandbyOf(principal)?.Standby != region)
+                    .Take(ClientRules.MaxRules).Select(principal => new ClientOrigin(principal, region)),
             ];
             var note = new FederationCommand.NoteClientOrigins(tenant, routing.Number, residents);
             yield return All.Calls(residents.Count == 0 ? [] : [new Execute(note)]);
+            yield break;
+        }
+    }
+
+    private IEnumerable<RegionCall> Settle(string tenant, ClientRouting routing)
+    {
+        if (routing is { IsAfterLoss: true, Routes.Switches: [.., { IsReturn: false, To: var to }] })
+        {
+            yield return All.One(RecordResidents(tenant, routing, to));
         }
 
         bool IsOvertaken(FederationImage image) => ClientRouting.Of(image, tenant).Number != routing.Number;

@@ -136,6 +136,19 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void The_way_back_leaves_the_own_clients_of_a_region_that_did_not_answer_at_the_failover()
+    {
+        _clients.Add(new("us", _clients[0].Client with { Principal = "billing", Groups = [], SinceMs = -1 }));
+        Ask(new ClientWish.Follow(true));
+        _down = Us;
+        _ledger.FailOver(Us, [0, 0]);
+        Run(3);
+        _down = null;
+        Run(2);
+        Assert.Equal("us", Routing.Routes.OriginOf("billing")!.Region);
+    }
+
+    [Fact]
     public void No_gateway_keeps_sending_clients_to_a_lost_region()
     {
         Ask(new ClientWish.Switch(null, null, "eu"));
@@ -182,6 +195,7 @@ public sealed class ClientChangesTests
         RegionCall.Execute execute => _ledger.Do(execute.Command),
         ReadTenantFacts read when read.Region == _down => new RegionFailure("down"),
         ReadTenantFacts read => new TenantFacts(read.Region == Eu ? _groups : [], new Dictionary<string, int>()),
+        ReadClients read when read.Region == _down => new RegionFailure("down"),
         ReadClients read => new RegionClients(
             [.. _clients.Where(one => one.Region == read.Region.Name).Select(static one => one.Client)],
             _behind == "gateway" ? 0 : _ledger.Image.Version, _silent, ["clients"]),

@@ -42,7 +42,8 @@ internal static class ClientEpochs
     /// Where the records of an arriving consumer's last epoch end; null if the cluster can tell. It cannot if the topic is on Apache Kafka
     /// somewhere, because the same record then has another epoch in each region.
     /// </summary>
-    public static long? EndOfForeignEpoch(ClientRouting routing, FederatedTopic? topic, int partition)
+    /// <param name="epoch">The epoch that the cluster has found for the consumer's.</param>
+    public static long? EndOfForeignEpoch(ClientRouting routing, FederatedTopic? topic, int partition, int epoch = -1)
     {
         if (!routing.IsRecent || topic is null || (!topic.IsRebuilt && topic.KafkaReplicas.All(replica => replica.Region == topic.Home)))
         {
@@ -54,7 +55,28 @@ internal static class ClientEpochs
             return long.MaxValue;
         }
 
+        // Only the new home has written records with such an epoch, so the consumer has arrived before.
+        if (topic.Move is not { IsFailover: true } && epoch >= HomeEpochs.FirstLeaderEpochOf(topic.LastFailover))
+        {
+            return null;
+        }
+
         var start = topic.Move is { IsFailover: true } failover ? failover.FencedEnds : topic.HomeStart;
         return partition >= 0 && partition < start.Length ? start[partition] : null;
     }
+
+    /// <summary>
+    /// Whether a consumer has to wait if a region's log lacks its epoch. After a loss, nothing has waited for the mirrors. The consumer's
+    /// position would be out of range, and it would skip records.
+    /// </summary>
+    public static bool MayLackEpoch(ClientRouting routing, FederatedTopic? topic, RegionId region) =>
+        routing is { IsRecent: true, IsAfterLoss: true } && topic is not null && (topic.Home != region || topic.IsCutDue(region));
+
+    /// <summary>
+    /// Whether members get their group's offsets without epochs. On Apache Kafka, the epochs from before and after a failover are alike, so
+    /// <see cref="EndOfForeignEpoch"/> would send the group back to the failover at each rebalance.
+    /// </summary>
+    public static bool HidesCommitted(FederationImage image, TenantId tenant, RegionId region) =>
+        ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }
+        && image.TopicsOf(tenant).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home));
 }

@@ -1,5 +1,6 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
+using Federation.Core.Clients;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
@@ -133,9 +134,11 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
         string NameOf(string? group) => r.Tenant.Names.ToTenant(group ?? ((OffsetFetchRequest)r.Message!).GroupId);
 
         r.Tenant.Filter.Offsets(response);
-        if (BundleRoutes.Exist(r))
+        var hidesEpochs = r.Connection.Image is { } image
+            && ClientEpochs.HidesCommitted(image, r.Tenant.Names.Tenant, r.Tenant.View.Region);
+        if (hidesEpochs || BundleRoutes.Exist(r))
         {
-            CommittedEpochs.Remove(response, group => BundleRoutes.HasOtherEpochs(r, NameOf(group)));
+            CommittedEpochs.Remove(response, group => hidesEpochs || BundleRoutes.HasOtherEpochs(r, NameOf(group)));
         }
 
         response.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.Metadata = Own(partition.Metadata)));

@@ -50,9 +50,13 @@ internal sealed class OffsetForLeaderEpochApi
             var known = r.Connection.Image!.Topics.GetValueOrDefault(topic.Topic);
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
-                if (ClientEpochs.EndOfForeignEpoch(place.Routing, known, partition.Partition) is { } end)
+                if (ClientEpochs.EndOfForeignEpoch(place.Routing, known, partition.Partition, partition.LeaderEpoch) is { } end)
                 {
                     (partition.LeaderEpoch, partition.EndOffset) = (Math.Max(0, partition.LeaderEpoch), end);
+                }
+                else if (partition.EndOffset < 0 && ClientEpochs.MayLackEpoch(place.Routing, known, r.Tenant.View.Region))
+                {
+                    partition.ErrorCode = (short)ErrorCode.OffsetNotAvailable;
                 }
             }
         }

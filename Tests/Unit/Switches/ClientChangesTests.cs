@@ -149,6 +149,29 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_consumer_that_has_continued_after_a_loss_does_not_go_back_again()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        _ledger.FailOver(Us, [5, 7]);
+        var (image, orders) = (_ledger.Image, _ledger.Orders with { IsRebuilt = true });
+        Assert.Null(ClientEpochs.EndOfForeignEpoch(Routing, orders, partition: 1, HomeEpochs.FirstLeaderEpochOf(orders.FencingEpoch)));
+        Assert.False(ClientEpochs.HidesCommitted(image, orders.Tenant, Us));
+
+        var onKafka = image.Topics.SetItem(orders.ClusterName, orders with { KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] });
+        Assert.True(ClientEpochs.HidesCommitted(image with { Topics = onKafka }, orders.Tenant, Us));
+    }
+
+    [Fact]
+    public void After_a_loss_a_consumer_waits_for_a_mirror_that_lacks_its_epoch()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        Assert.False(ClientEpochs.MayLackEpoch(Routing, _ledger.Orders, Us));
+        _ledger.FailOver(Ap, [0, 0]);
+        Assert.True(ClientEpochs.MayLackEpoch(Routing, _ledger.Orders, Us));
+        Assert.False(ClientEpochs.MayLackEpoch(Routing, _ledger.Orders, Ap));
+    }
+
+    [Fact]
     public void No_gateway_keeps_sending_clients_to_a_lost_region()
     {
         Ask(new ClientWish.Switch(null, null, "eu"));

@@ -38,6 +38,10 @@ internal sealed class Followers(World world)
     /// <summary>The region to which the ledger sends them.</summary>
     public string Region => Routing.Routes.RegionOf(Principal, Seed);
 
+    /// <summary>Whether the ledger takes them for the clients of another region, because they were not connected when it asked.</summary>
+    public bool HasOtherOrigin => Routing.Routes.OriginOf(Principal) is { } origin && origin.Region != Seed
+        && origin.Region != Routing.Routes.StandbyOf(Principal)?.Standby;
+
     public bool IsDrilled => Drill.RunningOf(world.Ledger, "demo") is not null;
 
     /// <summary>Whether the operator has given a command in this round that may move them.</summary>

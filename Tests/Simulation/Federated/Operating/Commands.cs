@@ -50,6 +50,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
             var command = world.Random.Pick(weighted);
             var region = world.Random.Pick(world.Plan.Regions.Except(round.Troubled).DefaultIfEmpty(world.Plan.Home));
             world.History.HasCopiedLogs |= command is Command.RemoveMirror or Command.RemoveRegion;
+            applications.Followers?.AreSent |= command is Command.Failover or >= Command.SwitchClients;
             if (await RunAsync(command, region) is 0 or Fed.NotYetEverywhere)
             {
                 round.Commands.Add(command);
@@ -134,12 +135,14 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
     private Task<int> SendFollowersAsync(Followers followers, Command command, string region)
     {
-        followers.AreSent = true;
         var to = world.Random.Pick(world.Plan.Regions.Except([followers.Region]));
         var change = $"clients switch --tenant demo {Sometimes($"--principal {Followers.Principal}")} {Sometimes("--skip-unreachable")}";
         var arguments = command switch
         {
             Command.SwitchClients => $"{change} --to {to} {Sometimes($"--from {followers.Region}")}",
+
+            // If the ledger has missed where they came from, --back would send them to a region other than their seed's.
+            Command.SwitchBack when followers.HasOtherOrigin => $"{change} --to {followers.Seed}",
             Command.SwitchBack => $"{change} --back",
             Command.Drill => $"drill --tenant demo --lose {followers.Region} --to {to} --duration 3s --no-wait",
             _ => $"region drain {followers.Region} --clients {Sometimes("--accept-wait")}",

@@ -121,7 +121,8 @@ internal sealed class Followers(World world)
     {
         var (serves, bootedMs) = ($"{gateway.Machine.Name} serves a follower", gateway.Machine.BootedMs);
         Invariant.Require("F4", !gateway.IsCurrent || gateway.Region == Region || MayBeginAgain, $"{serves} that belongs to {Region}");
-        if (gateway.Region != Region && LossAfter(gateway) is { } loss && gateway.Routing.Routes.SpareOf(Principal, loss.Region) is not null)
+        if (gateway.Region != Region && LossAfter(gateway) is { } loss
+            && gateway.Routing.Routes.SpareOf(Principal, loss.Region) is not null)
         {
             var hasJustReturned = bootedMs > loss.AtMs && World.NowMs < bootedMs + CutOffWatch.Patience.TotalMilliseconds;
             Invariant.Require("F4", !hasJustReturned, $"{serves} after its start, before it has the ledger");

@@ -1,5 +1,6 @@
 using Mono.Cecil;
 using Mono.Cecil.Cil;
+using Protocol.Transport;
 using MethodInfo = System.Reflection.MethodInfo;
 
 namespace Tests.Simulation.Federated.Runtime;
@@ -33,6 +34,8 @@ internal static class HookWeaver
         {
             FixHashSeeds(module);
         }
+
+        FixIdentityHash(module.GetType(typeof(FrameClient).FullName));
 
         // Precompiled code would not have the hooks.
         (module.Attributes, module.Architecture) = (ModuleAttributes.ILOnly, TargetArchitecture.I386);
@@ -114,6 +117,18 @@ internal static class HookWeaver
 
         void Return(string type, string name, Instruction value) =>
             Prepend(module.GetType(type).Methods.Single(method => method.Name == name), [value, Instruction.Create(OpCodes.Ret)]);
+    }
+
+    /// <summary>Gateways close their connections in the order of these hash codes, which the runtime draws for each real thread.</summary>
+    private static void FixIdentityHash(TypeDefinition? type)
+    {
+        if (type is not null)
+        {
+            const MethodAttributes overriding = MethodAttributes.Public | MethodAttributes.Virtual | MethodAttributes.HideBySig;
+            var method = new MethodDefinition(nameof(GetHashCode), overriding, type.Module.TypeSystem.Int32);
+            Prepend(method, [Instruction.Create(OpCodes.Ldc_I4_0), Instruction.Create(OpCodes.Ret)]);
+            type.Methods.Add(method);
+        }
     }
 
     private static void Prepend(MethodDefinition method, List<Instruction> code)

@@ -72,6 +72,16 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
         }
     }
 
+    /// <summary>Records a topic of a Metadata request. The client may fetch it by its id, on another connection.</summary>
+    public void Asked(string topic)
+    {
+        if (connection.OtherNameOf(topic) is { } other && connection.OtherNameOf(other) == topic)
+        {
+            var isPlain = topic.Length < other.Length;
+            connection.Tenant.Applications.NoteName(principal, isPlain ? topic : other, isPlain);
+        }
+    }
+
     public void Wrote(long nowMs, bool isIdempotent)
     {
         lock (_gate)
@@ -148,7 +158,7 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
 
         // Both names of this region's part of an active-active topic have one id. Producers use the plain one, which is shorter.
         var name = names.TopicToTenant(clusterName);
-        var other = use == NameUse.Written ? connection.OtherNameOf(name) : null;
-        return other is not null && other.Length < name.Length && connection.OtherNameOf(other) == name ? other : name;
+        return connection.OtherNameOf(name) is { } other && other.Length < name.Length && connection.OtherNameOf(other) == name
+            && (use == NameUse.Written || connection.Tenant.Applications.UsesPlainName(principal, other)) ? other : name;
     }
 }

@@ -11,10 +11,12 @@ internal sealed class TenantApplications(Clock clock)
     public const long MaxNameBytes = 16 * 1024 * 1024;
 
     private const int MaxClosed = 2_000;
+    private const int MaxPlainNames = 10_000;
 
     private readonly Lock _gate = new();
     private readonly HashSet<ConnectionUse> _open = [];
     private readonly Queue<(Instant At, long Bytes, ClientApplication Use)> _closed = new();
+    private readonly HashSet<(string Principal, string Name)> _plainNames = [];
     private long _openBytes;
     private long _closedBytes;
     private bool _hasNews;
@@ -28,6 +30,25 @@ internal sealed class TenantApplications(Clock clock)
         {
             _open.Add(use);
             _hasNews = true;
+        }
+    }
+
+    /// <summary>Notes by which name a principal has last asked for an active-active topic. Both names have the same id.</summary>
+    public void NoteName(string principal, string plain, bool isPlain)
+    {
+        lock (_gate)
+        {
+            _hasNews |= isPlain ? _plainNames.Count < MaxPlainNames && _plainNames.Add((principal, plain))
+                : _plainNames.Remove((principal, plain));
+        }
+    }
+
+    /// <summary>Whether that was the plain name, or may have been.</summary>
+    public bool UsesPlainName(string principal, string plain)
+    {
+        lock (_gate)
+        {
+            return _plainNames.Count >= MaxPlainNames || _plainNames.Contains((principal, plain));
         }
     }
 

@@ -12,8 +12,6 @@ namespace Federation.Gateway.Pipeline;
 /// </summary>
 internal sealed class ApplicationStep(IRequestStep next) : IRequestStep
 {
-    private const string OnboardingClientId = "federation-onboarding";
-
     /// <summary>Records a write or a fetch that has succeeded for at least one partition.</summary>
     public static void CountAnswer(GatewayRequest r, IWireMessage answer)
     {
@@ -35,10 +33,18 @@ internal sealed class ApplicationStep(IRequestStep next) : IRequestStep
 
     public ValueTask<Answer> RunAsync(GatewayRequest r)
     {
+        if (r.Message is MetadataRequest { Topics: { } asked } && r.Connection.Image is { ActiveActive.IsEmpty: false })
+        {
+            foreach (var topic in asked)
+            {
+                r.Connection.Use.Asked(topic.Name ?? "");
+            }
+        }
+
         var (group, transaction) = IdsOf(r.Message);
         var counts = r.Message is ProduceRequest or FetchRequest || group is not null || transaction is not null;
         var isForwarded = r.Message is InitProducerIdRequest && r.Connection.Route.Place is { IsAway: true };
-        if (counts && !isForwarded && r.Header.ClientId != OnboardingClientId)
+        if (counts && !isForwarded && r.Header.ClientId != Steering.AwayStep.OnboardingId)
         {
             var (use, nowMs) = (r.Connection.Use, r.Connection.Clock.WallMs);
             r.ServedMs = nowMs;

@@ -16,7 +16,7 @@ namespace Federation.Gateway.Steering;
 internal sealed class AwayStep(IRequestStep next) : IRequestStep
 {
     /// <summary>Onboarding checks each region's own cluster.</summary>
-    private const string OnboardingId = "federation-onboarding";
+    public const string OnboardingId = "federation-onboarding";
 
     /// <summary>How long a question waits for a failover if its region does not answer. It is below tuned request timeouts.</summary>
     private static readonly TimeSpan FailoverWait = TimeSpan.FromSeconds(3);

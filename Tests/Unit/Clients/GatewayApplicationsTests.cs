@@ -81,6 +81,25 @@ public sealed class GatewayApplicationsTests
         Assert.Equal(connections, Assert.Single(door.Node.Applications.Read(null)).Connections);
     }
 
+    [Theory]
+    [InlineData("orders")]
+    [InlineData("orders.eu")]
+    public async Task A_fetch_by_id_has_the_name_by_which_the_client_has_asked_for_an_active_active_topic(string name)
+    {
+        var ledger = new FederationLedger();
+        ledger.Apply(new FederationRecord.TopicCreated("demo", "orders.eu", 1, "eu", ["us"], 1, new Dictionary<string, string>()));
+        ledger.Apply(new FederationRecord.RegionsJoined("demo", "orders", ["eu", "us"]));
+        await using var broker = BrokerWith(0);
+        broker.Topics[0].Name = "demo.orders.eu";
+        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger), brokers: 1);
+        await using var first = await door.ConnectAsync();
+        await using var second = await door.ConnectAsync();
+        var id = (await Door.CallAsync<MetadataResponse>(first, 12, new MetadataRequest { Topics = null })).Topics[0].TopicId;
+        await Door.CallAsync<MetadataResponse>(first, 12, new MetadataRequest { Topics = [new() { Name = name }] });
+        await Door.CallAsync<FetchResponse>(second, 13, new FetchRequest { Topics = [new() { TopicId = id, Partitions = [new()] }] });
+        Assert.Equal([name], Assert.Single(door.Node.Applications.Read(null)).ReadTopics);
+    }
+
     private static FakeBroker BrokerWith(short error)
     {
         var broker = new FakeBroker { Topics = [new() { Name = "demo.orders", TopicId = Orders, Partitions = [new() { LeaderId = 1 }] }] };

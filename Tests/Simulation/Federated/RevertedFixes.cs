@@ -98,7 +98,4 @@ internal static class RevertedFixes
 
     [Hook(typeof(ClientHandOver), "AwaitMembers", Bug = "SwitchIgnoresMembers")]
     public static IEnumerable<RegionCall> AwaitNoMembers(object handOver) => [];
-
-    [Hook(typeof(ClientHandOver), "AwaitOffsets", Bug = "SwitchIgnoresOffsets")]
-    public static IEnumerable<RegionCall> AwaitNoOffsets(object handOver) => [];
 }

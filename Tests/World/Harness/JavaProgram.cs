@@ -3,6 +3,8 @@ namespace Tests.World.Harness;
 /// <summary>Programs with Apache Kafka's Java client.</summary>
 internal static class JavaProgram
 {
+    private const string NoLog = "-Dlog4j2.level=off";
+
     private static string Libraries => Path.Combine(RealParts.SharedFile("peers/kafka/libs"), "*");
 
     /// <summary>The command line that compiles a source file and runs it.</summary>
@@ -17,8 +19,12 @@ internal static class JavaProgram
         return Java("-cp", $"{Libraries}{Path.PathSeparator}{folder}", Path.GetFileNameWithoutExtension(source));
     }
 
+    /// <summary>The same command line for a program that prints the client's log.</summary>
+    public static string[] WithLog(string[] command) => [.. command.Select(static word => word == NoLog ? "-Dlog4j2.level=info" : word)];
+
     /// <summary>Returns the output; fails on a non-zero exit.</summary>
     public static Task<string> RunAsync(params string[] command) => Run.AsyncOk(command[0], command[1..]);
 
-    private static string[] Java(params string[] arguments) => [RealParts.Program("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=off", .. arguments];
+    private static string[] Java(params string[] arguments) =>
+        [RealParts.Program("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", NoLog, .. arguments];
 }

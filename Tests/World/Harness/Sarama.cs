@@ -12,6 +12,12 @@ internal static class Sarama
     {
         var go = RealParts.Program("go");
         RealParts.Need(Directory.Exists(Path.Combine(Packages, "src", "github.com", "Shopify", "sarama")), "sarama (golang-github-shopify-sarama-dev)");
+        return await BuildAsync(source, folder, go, Packages);
+    }
+
+    /// <summary>The same with another Go, and another folder of packages.</summary>
+    public static async Task<string> BuildAsync(string source, string folder, string go, string packages)
+    {
         var program = Path.Combine(folder, "sarama");
 
         // With one cache for all tests, sarama and Go's own library are compiled once.
@@ -20,7 +26,7 @@ internal static class Sarama
             go,
             ["build", "-o", program, Path.Combine(ScriptClient.Folder, source)],
             input: null,
-            new Dictionary<string, string> { ["GO111MODULE"] = "off", ["GOPATH"] = Packages, ["CGO_ENABLED"] = "0", ["GOCACHE"] = cache });
+            new Dictionary<string, string> { ["GO111MODULE"] = "off", ["GOPATH"] = packages, ["CGO_ENABLED"] = "0", ["GOCACHE"] = cache });
         return program;
     }
 }

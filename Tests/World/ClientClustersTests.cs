@@ -1,0 +1,29 @@
+using Tests.World.Harness;
+using Xunit;
+
+namespace Tests.World;
+
+/// <summary>Running applications leave a lost cluster, and change between the two kinds of clusters.</summary>
+public sealed class ClientClustersTests(ITestOutputHelper output)
+{
+    [Fact(Explicit = true)]
+    public async Task Gateways_without_their_cluster_send_applications_to_the_new_home()
+    {
+        var libraries = FollowingLibrary.All();
+        await using var federation = new TestFederation(
+            RegionPlan.Single("us"), RegionPlan.Single("ap"), new("eu", $"gateway {RegionPlan.Services}", "broker"));
+        await federation.StartAsync();
+        await new SwitchScenario(federation, output).LoseClusterAsync(libraries);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task Applications_follow_a_switch_to_Apache_Kafka_and_come_back()
+    {
+        var libraries = FollowingLibrary.All();
+        await using var kafka = new KafkaBroker();
+        await kafka.StartAsync();
+        await using var federation = new TestFederation(RegionPlan.Single("eu"), RegionPlan.On("us", kafka.Bootstrap));
+        await federation.StartAsync();
+        await new SwitchScenario(federation, output).ThereAndBackAsync(libraries);
+    }
+}

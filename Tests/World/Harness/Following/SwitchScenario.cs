@@ -1,0 +1,66 @@
+using System.Text.Json;
+using Protocol.Contracts.Control;
+using Xunit;
+
+namespace Tests.World.Harness;
+
+/// <summary>Sends the applications of a new tenant from eu to us. Each has a topic with its home in eu.</summary>
+internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelper output)
+{
+    private TestTenant _tenant = null!;
+
+    public async Task ThereAndBackAsync(FollowingLibrary[] libraries)
+    {
+        await using var applications = await NewApplicationsAsync();
+        await ApplyAsync(applications, libraries, configs: "");
+        await applications.StartAsync(libraries, static name => [name]);
+        await applications.ThroughAsync("switch", () => FedAsync("clients", "switch", "--to", "us", "--commit-wait", "1m"));
+        applications.ExpectMembersIn("us", await GroupsAsync());
+        await applications.ThroughAsync("back", () => FedAsync("clients", "switch", "--back", "--commit-wait", "1m"));
+        applications.ExpectMembersIn("eu", await GroupsAsync());
+        await applications.CheckAsync();
+    }
+
+    public async Task LoseClusterAsync(FollowingLibrary[] libraries)
+    {
+        await using var applications = await NewApplicationsAsync();
+        await ApplyAsync(applications, libraries, "rpo.max: 0");
+        await FedAsync("clients", "follow", "on");
+        await applications.StartAsync(libraries, static name => [name]);
+        Dictionary<string, GroupPosition[]>? commits = null;
+        await Wait.UntilAsync(async () => (commits = applications.CommitsIn("us", await GroupsAsync())) is not null, () => federation.Output);
+        await applications.ThroughAsync(
+            "lost cluster",
+            async () =>
+            {
+                await federation["eu"].With("broker").Single().KillAsync();
+                output.WriteLine(await federation.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss"));
+            },
+            commits);
+        applications.ExpectMembersIn("us", await GroupsAsync());
+        await applications.CheckAsync();
+    }
+
+    private async Task<FollowingApplications> NewApplicationsAsync()
+    {
+        _tenant = await federation.NewTenantAsync();
+        return new(new(_tenant.Credential, "eu"), output, () => federation.Output);
+    }
+
+    private async Task ApplyAsync(FollowingApplications applications, FollowingLibrary[] libraries, string configs)
+    {
+        var file = Path.Combine(applications.Folder, "tenant.yaml");
+        var topics = libraries.Select(one => $"  {one.Name}: {{ partitions: 3, home: eu, configs: {{ {configs} }} }}");
+        await File.WriteAllLinesAsync(file, [$"tenant: {_tenant.Name}", "topics:", .. topics]);
+        await federation.FedAsync("us", "apply", "--file", file);
+    }
+
+    private async Task FedAsync(params string[] arguments) => output.WriteLine(await _tenant.FedAsync("us", arguments));
+
+    private async Task<GroupList> GroupsAsync()
+    {
+        using var http = new HttpClient();
+        var groups = await http.GetStringAsync($"{federation.Url("us")}/v1/groups?tenant={_tenant.Name}");
+        return JsonSerializer.Deserialize(groups, GroupJson.Default.GroupList)!;
+    }
+}

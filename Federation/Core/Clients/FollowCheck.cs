@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Connections;
 using Federation.Core.Homes;
 using Kernel.Ids;
 
@@ -16,7 +17,10 @@ internal static class FollowCheck
             .Select(static id => $"transactional id {id} is in no bundle");
         var missing = client.Listeners.Except(listeners ?? client.Listeners).Select(name => $"{to} has no listener {name}");
         string[] more = client.HasMoreNames ? ["it uses too many or too long names, so not all of them were checked"] : [];
-        return [.. topics.OfType<string>(), .. ids, .. missing, .. more];
+        var library = ClientLibrary.Of(client.Software, client.ClientId);
+        var renewed = client.ReadTopics.Where(name => library.NeedsSameTopicIds && HasOtherId(image, client.Tenant, name, to))
+            .Select(static name => $"topic {name} has another id on Apache Kafka, so this library would take it for a new topic");
+        return [.. topics.OfType<string>(), .. renewed, .. ids, .. missing, .. more];
     }
 
     /// <summary>Why a topic's name does not mean the same log in a region; null if it does.</summary>
@@ -30,4 +34,8 @@ internal static class FollowCheck
 
         return image.Topics.GetValueOrDefault(name)?.IsIn(to) == true ? null : $"topic {topic} has no mirror in {to}";
     }
+
+    private static bool HasOtherId(FederationImage image, string tenant, string name, RegionId to) =>
+        image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name)) is { } topic
+        && topic.Mirrors.Append(topic.Home).Any(region => topic.IdIn(region) != topic.IdIn(to));
 }

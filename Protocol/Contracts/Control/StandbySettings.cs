@@ -12,19 +12,24 @@ internal static class StandbySettings
     /// <summary>The lines that are added to a configuration of <see cref="ClientConfigs"/>.</summary>
     public static string[] Of(string kind) => kind switch
     {
+        // While it connects to a lost leader, it asks no other broker for metadata. The backoff leaves it time for that.
         "java" =>
         [
             "request.timeout.ms=5000", "socket.connection.setup.timeout.ms=2000", "socket.connection.setup.timeout.max.ms=3000",
-            "enable.idempotence=true", "delivery.timeout.ms=300000",
+            "reconnect.backoff.ms=5000", "reconnect.backoff.max.ms=5000", "enable.idempotence=true", "delivery.timeout.ms=300000",
+            "# Kafka Streams: also set admin.default.api.timeout.ms=10000",
         ],
         "librdkafka" => ["socket.timeout.ms=5000", "socket.connection.setup.timeout.ms=3000", "enable.idempotence=true", $"# {Session}"],
         "dotnet" => [.. Librdkafka(static (name, value) => $"config.Set(\"{name}\", \"{value}\");"), $"// {Session}"],
         "python" => [.. Librdkafka(static (name, value) => $"config[\"{name}\"] = \"{value}\""), $"# {Session}"],
 
-        // Its consumers need a request timeout above their session timeout of 10 s.
+        // Its consumers need a request timeout above their session timeout of 10 s. The backoff has the same reason as Java's.
         "kafka-python" =>
         [
-            "config.update(request_timeout_ms=12000, reconnect_backoff_max_ms=1000)",
+            "config.update(request_timeout_ms=12000, reconnect_backoff_ms=6000, reconnect_backoff_max_ms=6000)",
+            "import socket",
+            "if hasattr(socket, \"TCP_USER_TIMEOUT\"):  # otherwise an attempt to connect can take minutes",
+            "    config[\"socket_options\"] = [(socket.SOL_TCP, socket.TCP_NODELAY, 1), (socket.SOL_TCP, socket.TCP_USER_TIMEOUT, 3000)]",
             "# for KafkaProducer, since version 2.2",
             "producer_config = dict(config, request_timeout_ms=5000, enable_idempotence=True, acks=\"all\", delivery_timeout_ms=300000)",
         ],
@@ -43,6 +48,7 @@ internal static class StandbySettings
             "config.Net.DialTimeout, config.Net.ReadTimeout, config.Net.WriteTimeout = 2*time.Second, 12*time.Second, 12*time.Second",
             "config.Producer.Idempotent, config.Producer.RequiredAcks, config.Net.MaxOpenRequests = true, sarama.WaitForAll, 1",
             "config.Producer.Retry.Max, config.Producer.Retry.Backoff = 1200, 250*time.Millisecond",
+            "config.Metadata.Retry.Max = 100 // a record fails when these run out",
             "config.Consumer.Group.Heartbeat.Interval = time.Second",
             "config.Consumer.Group.Rebalance.Retry.Backoff = 250 * time.Millisecond",
         ],

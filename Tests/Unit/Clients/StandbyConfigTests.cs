@@ -18,6 +18,7 @@ public sealed class StandbyConfigTests
     [Theory]
     [InlineData("java", "=eu:1,us:1\n", "\nrequest.timeout.ms=5000\n")]
     [InlineData("librdkafka", "=eu:1,us:1\n", "\nenable.idempotence=true\n")]
+    [InlineData("java", "=eu:1,us:1\n", "\nreconnect.backoff.ms=5000\n")]
     [InlineData("dotnet", "\"eu:1,us:1\"", "};\nconfig.Set(\"socket.timeout.ms\", ")]
     [InlineData("python", "\"eu:1,us:1\"", "}\nconfig[\"socket.timeout.ms\"] = ")]
     [InlineData("kafka-python", "\"eu:1,us:1\"", "}\nconfig.update(request_timeout_ms=")]

@@ -60,10 +60,16 @@ public sealed class ClientFailoverTests(DistantRegions regions, ITestOutputHelpe
     public async Task Each_library_continues_in_the_standby_of_a_lost_region(string verdict)
     {
         var libraries = FollowingLibrary.All();
-        _credential = await regions.NewTenantAsync("topics:\n" + string.Concat(libraries.Select(static one => $"  {one.Name}: {Protected}\n")));
+        var topics = libraries.Select(static one => $"  {one.Name}: {Protected}\n");
+        _credential = await regions.NewTenantAsync($"topics:\n{string.Concat(topics)}");
         await FedAsync("clients", "standby", "us", "--region", "eu");
         await using var applications = new FollowingApplications(Place, output, () => regions.Output);
-        await applications.StartAsync(libraries, static name => [name]);
+
+        // These two go back to their bootstrap addresses if no broker answers. The others have to learn the standby from Metadata.
+        FollowingLibrary WithAddresses(FollowingLibrary one) =>
+            one.Program is "java" or "sarama" ? one with { Settings = [.. one.Settings, $"bootstrap.servers={Place.BothRegions}"] } : one;
+
+        await applications.StartAsync(Array.ConvertAll(libraries, WithAddresses), static name => [name]);
         applications.ExpectMembersIn("eu", await GroupsAsync());
 
         await LoseAsync(applications, verdict);
@@ -95,8 +101,10 @@ public sealed class ClientFailoverTests(DistantRegions regions, ITestOutputHelpe
         await using var applications = new FollowingApplications(Place, output, () => $"{regions.Output}\n-- Kafka Streams\n{logged}");
         var folder = applications.Folder;
         var program = await JavaProgram.CompileAsync(Path.Combine(SourceTree.Root, "Samples", "CountOrders.java"), folder, "kafka-*.jar");
-        var settings = Place.WriteSettings(folder, "java", $"state.dir={folder}/state");
-        await using var streams = logged = new([.. Place.Within, .. JavaProgram.WithLog(program), Place.Bootstrap, settings]);
+        var settings = Place.WriteSettings(folder, "java", $"state.dir={folder}/state", "admin.default.api.timeout.ms=10000");
+
+        // Kafka Streams replaces a fenced producer, and the new one knows only the bootstrap addresses.
+        await using var streams = logged = new([.. Place.Within, .. JavaProgram.WithLog(program), Place.BothRegions, settings]);
         await applications.StartAsync([FollowingLibrary.Librdkafka], static _ => ["orders"]);
         var shop = Assert.Single(applications.Running);
         await UntilCountedAsync("eu", shop.Acknowledged);
@@ -111,7 +119,7 @@ public sealed class ClientFailoverTests(DistantRegions regions, ITestOutputHelpe
         await UntilCountedAsync("us", shop.Acknowledged);
         var orders = await (Place with { Region = "us" }).ReadAsync(folder, "orders");
         var totals = await UntilCountedAsync("us", orders.Count);
-        Assert.Equal(orders.CountBy(static order => order.Value).ToDictionary(), totals.ToDictionary(static all => all.Key, Enumerable.Last));
+        Assert.Equal(orders.CountBy(static one => one.Value).ToDictionary(), totals.ToDictionary(static all => all.Key, Enumerable.Last));
 
         // A count that was too high and then corrected, or the reverse, would show here.
         Assert.All(totals, static counts => Assert.Equal(counts.Distinct().Order(), counts));

@@ -127,7 +127,7 @@ public sealed class DistantRegions : IAsyncDisposable
     private static Task<string> FilterAsync(string rules) => Run.AsyncOk("env", [.. Enter("eu"), "nft", "-f", "-"], $"{rules}\n", null);
 
     private static Task<Run.Ended> GetAsync(string machine, int port, string path, params string[] options) => Run.AsyncToEnd(
-        "env", [.. Enter(machine), "curl", "-sS", "--fail-with-body", .. options, $"http://{LoopbackOf(machine)}:{port}{path}"], Wait.Limit);
+        "env", [.. Enter(machine), "curl", "-fsS", .. options, $"http://{LoopbackOf(machine)}:{port}{path}"], Wait.Limit);
 
     private void Launch(string machine) =>
         _machines[machine] = new("Federation.Standalone.dll", ["run"], within: [.. Enter(machine), "env", "-C", $"{_folder}/{machine}"]);

@@ -3,7 +3,7 @@ using Protocol.Contracts.Control;
 
 namespace Tests.World.Harness;
 
-/// <summary>Checks the output of a running program of clients/following. Its records are numbered, and take the partitions in turn.</summary>
+/// <summary>Checks the output of a program of clients/following. Its records are numbered, and take the partitions in turn.</summary>
 internal sealed class FollowingApplication(string name, string[] topics, ServerProcess process)
 {
     public const int Partitions = 3;

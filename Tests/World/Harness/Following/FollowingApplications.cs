@@ -66,14 +66,15 @@ internal sealed class FollowingApplications(ClientPlace place, ITestOutputHelper
     {
         var commits = Running.ToDictionary(
             static one => one.Name, one => RegionsOf(one, groups).FirstOrDefault(part => part.Region == region)?.Positions ?? []);
-        return commits.Values.All(static all => all.Count(static one => one.Offset > 0) >= FollowingApplication.Partitions) ? commits : null;
+        var hasAll = commits.Values.All(static all => all.Count(static one => one.Offset > 0) >= FollowingApplication.Partitions);
+        return hasAll ? commits : null;
     }
 
     public void ExpectMembersIn(string region, GroupList groups)
     {
         foreach (var one in Running)
         {
-            var active = string.Join(" and ", RegionsOf(one, groups).Where(static part => part.Members > 0).Select(static part => part.Region));
+            var active = string.Join(',', RegionsOf(one, groups).Where(static part => part.Members > 0).Select(static part => part.Region));
             if (active != region)
             {
                 Report($"{one.Name} has members in '{active}' instead of {region}");
@@ -115,8 +116,9 @@ internal sealed class FollowingApplications(ClientPlace place, ITestOutputHelper
         {
             var began = Stopwatch.GetTimestamp();
             var goals = Running.ToDictionary(static one => one, static one => one.Acknowledged + (2 * RecordsPerSecond));
+            bool IsLate() => Stopwatch.GetElapsedTime(began) > Limit;
             bool IsOver(FollowingApplication one) => one.Done >= goals[one] || one.Failure is not null;
-            await Wait.UntilAsync(() => Task.FromResult(goals.Keys.All(IsOver) || Stopwatch.GetElapsedTime(began) > Limit), 2 * Limit, servers);
+            await Wait.UntilAsync(() => Task.FromResult(goals.Keys.All(IsOver) || IsLate()), 2 * Limit, servers);
             foreach (var one in goals.Keys.Where(one => one.Done < goals[one] || one.Failure is not null))
             {
                 _stuck.Add(one);

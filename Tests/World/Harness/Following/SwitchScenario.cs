@@ -28,7 +28,8 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
         await FedAsync("clients", "follow", "on");
         await applications.StartAsync(libraries, static name => [name]);
         Dictionary<string, GroupPosition[]>? commits = null;
-        await Wait.UntilAsync(async () => (commits = applications.CommitsIn("us", await GroupsAsync())) is not null, () => federation.Output);
+        await Wait.UntilAsync(
+            async () => (commits = applications.CommitsIn("us", await GroupsAsync())) is not null, () => federation.Output);
         await applications.ThroughAsync(
             "lost cluster",
             async () =>

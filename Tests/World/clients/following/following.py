@@ -5,6 +5,7 @@ With `epochs` instead, it prints the highest leader epoch of each topic.
 import itertools
 import logging
 import os
+import socket
 import sys
 import threading
 import time
@@ -57,7 +58,8 @@ def create(client, **more):
              "ssl.ca.location": "ssl_cafile"}
     config = {names.get(name, name.replace(".", "_")): int(value) if name.endswith(".ms") else value for name, value in settings.items()}
     known = {name: value for name, value in config.items() if name in client.DEFAULT_CONFIG}
-    return client(**known, reconnect_backoff_max_ms=1000, **more)
+    options = [(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1), (socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 3000)]
+    return client(**known, reconnect_backoff_ms=6000, reconnect_backoff_max_ms=6000, socket_options=options, **more)
 
 
 def kafka_python():

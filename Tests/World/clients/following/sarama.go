@@ -60,6 +60,7 @@ func configOf(settings map[string]string) *sarama.Config {
 
 	// What `fed client-config` prints. By default, a record fails after 300 ms of retries.
 	config.Producer.Retry.Max, config.Producer.Retry.Backoff = 1200, 250*time.Millisecond
+	config.Metadata.Retry.Max = 100
 	config.Net.DialTimeout, config.Net.ReadTimeout = 2*time.Second, 12*time.Second
 	config.Consumer.Group.Heartbeat.Interval = time.Second
 	config.Consumer.Group.Rebalance.Retry.Backoff = 250 * time.Millisecond

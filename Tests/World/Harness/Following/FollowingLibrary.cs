@@ -4,7 +4,6 @@ namespace Tests.World.Harness;
 /// <param name="Name">Also its client id and its group.</param>
 internal sealed record FollowingLibrary(string Name, string Program, params string[] Settings)
 {
-    public static readonly FollowingLibrary Java = new("java", "java");
     public static readonly FollowingLibrary Librdkafka = new("librdkafka", "librdkafka", "session.timeout.ms=10000");
 
     private static readonly string Sources = Path.Combine(ScriptClient.Folder, "following");
@@ -19,7 +18,7 @@ internal sealed record FollowingLibrary(string Name, string Program, params stri
         var chosen = Environment.GetEnvironmentVariable("LIBRARIES")?.Split(',');
         FollowingLibrary[] all =
         [
-            Java,
+            new("java", "java"),
             new("java-consumer", "java", "group.protocol=consumer"),
             Librdkafka,
             new("librdkafka-sticky", "librdkafka", [.. Librdkafka.Settings, "partition.assignment.strategy=cooperative-sticky"]),

@@ -46,7 +46,10 @@ internal abstract record ClientWish(string? Principal)
                 .GroupBy(static one => one.Client.Principal).Select(OriginOf).ToList();
             List<ClientOrigin> all = Principal is null ? [new(null, usual), .. origins]
                 : [.. origins, new(Principal, routes.OriginOf(Principal)?.Region ?? usual)];
-            return routes.WithoutReturns().With(new(Principal, From, To, Except) { IsDrill = IsDrill }, all);
+
+            // Clients may still be on their way back from a third region, which must not serve them again.
+            var kept = routes.Switches.RemoveAll(rule => rule.IsReturn && (rule.From == To || rule.From == From));
+            return (routes with { Switches = kept }).With(new(Principal, From, To, Except) { IsDrill = IsDrill }, all);
         }
 
         private ClientOrigin OriginOf(IGrouping<string, PlacedClient> same)

@@ -172,6 +172,17 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_further_switch_also_takes_the_clients_that_are_still_on_their_way_back()
+    {
+        Ask(new ClientWish.Switch(null, "eu", "ap"));
+        Ask(new ClientWish.Back(null, null));
+        Ask(ToUs);
+        Assert.Equal("us", Routing.Routes.RegionOf("shop", "ap"));
+        Run(61);
+        Assert.Equal(("us", "ap"), (Serving, Routing.Routes.RegionOf("shop", "ap")));
+    }
+
+    [Fact]
     public void No_gateway_keeps_sending_clients_to_a_lost_region()
     {
         Ask(new ClientWish.Switch(null, null, "eu"));

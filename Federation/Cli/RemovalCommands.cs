@@ -83,12 +83,16 @@ internal static class RemovalCommands
         return Removes(
             command,
             parsed => ($"/v1/topics/{Uri.EscapeDataString(parsed.GetValue(topic)!)}/{kind}/{Uri.EscapeDataString(parsed.GetValue(region)!)}", ControlClient.OfTenant("", parsed.GetValue(tenant))),
-            deleted);
+            deleted,
+            deleted is null ? null : (client, parsed, cancel) => Clients.SwitchRun.WarnOfRulesAsync(
+                client, parsed.GetValue(tenant), parsed.GetValue(region)!, parsed.InvocationConfiguration.Error, cancel));
     }
 
     /// <summary>Sets the action: shows the plan, asks, and removes.</summary>
     /// <param name="deleted">What the question names; null if the command deletes nothing, and does not ask.</param>
-    private static Command Removes(Command command, Func<ParseResult, (string Path, string Query)> target, string? deleted)
+    private static Command Removes(
+        Command command, Func<ParseResult, (string Path, string Query)> target, string? deleted,
+        Func<ControlClient, ParseResult, CancellationToken, Task>? warn = null)
     {
         var (dryRun, yes) = (new Option<bool>("--dry-run") { Description = "Only show the steps" }, new Option<bool>("--yes") { Description = "Do not ask" });
         command.Add(dryRun);
@@ -99,6 +103,7 @@ internal static class RemovalCommands
 
         return command.Does(async (client, parsed, format, cancel) =>
         {
+            await (warn?.Invoke(client, parsed, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
             var (path, query) = target(parsed);
             query = NoWayBack.AddTo(query, parsed);
             if (parsed.GetValue(dryRun) || (deleted is not null && !parsed.GetValue(yes)))

@@ -51,7 +51,12 @@ internal sealed class StoredFederation(FederationProcess federation)
         Write(FederationContents.SignedIn(federation, "us", user), "invoices");
         await FedAsync("cluster drain us-2");
         await FedAsync("mirror limit 50MB/s --from eu --to us");
-        string[] paths = ["/v1/topics", "/v1/tenants", "/v1/tenant-moves", "/v1/mirrors/limits"];
+        await FedAsync("tenant create shop");
+        await FedAsync("topic create carts --tenant shop --partitions 1 --home eu --mirror us");
+        await FedAsync("clients standby us --tenant shop --region eu");
+        await FedAsync("drill --tenant shop --lose eu --duration 1s");
+        await FedAsync("clients switch --tenant shop --to us");
+        string[] paths = ["/v1/topics", "/v1/tenants", "/v1/tenant-moves", "/v1/mirrors/limits", "/v1/clients/rules", "/v1/drills"];
         return new([], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
     }
 

@@ -44,16 +44,33 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
         return code == ExitCode.Ok ? switched : code;
     }
 
+    /// <summary>Warns before a mirror is removed from a region to which rules send the tenant's clients.</summary>
+    public static async Task WarnOfRulesAsync(ControlClient client, string? tenant, string region, TextWriter to, CancellationToken cancel)
+    {
+        var list = await client.TryGetAsync(ControlClient.OfTenant(Path, tenant), SwitchJson.Default.ClientRuleList, cancel)
+            .ConfigureAwait(false);
+        if (list?.Rules.FirstOrDefault(rule => rule.Tenant == (tenant ?? "demo") && rule.To == region) is { } found)
+        {
+            to.WriteLine($"fed: a {found.Kind} sends clients of {found.Tenant} to {region}. They cannot use a topic that it does not have");
+        }
+    }
+
     public async Task<int> RunAsync(CancellationToken cancel)
     {
         var plan = await SendAsync(body with { DryRun = true }, cancel).ConfigureAwait(false);
         var isOver = body.DryRun || Array.TrueForAll(plan.Switches, static one => one.State == "refused");
+        if (!isOver && Array.Exists(plan.Switches, static one => one.Clients.Length > 0))
+        {
+            Say("Groups commit and leave first. The switch continues if you interrupt this command.");
+        }
+
         return Print(isOver ? plan : await SendAsync(body, cancel).ConfigureAwait(false));
     }
 
     private static string StateOf(SwitchResource change, SwitchedClient one) => (change.State, one) switch
     {
-        (_, { Obstacles: [var first, ..] }) => $"cannot follow: {first}",
+        (_, { Obstacles: [_, ..] }) => "cannot follow",
+        ("refused", _) => "stays",
         ("done", { HasArrived: true }) => "followed",
         ("done", _) => "not seen there yet",
         _ => "would follow",
@@ -67,7 +84,7 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
         {
             var obstacles = change.Clients
                 .SelectMany(static one => one.Obstacles.Select(why => $"{one.Principal} would not follow: {why}"));
-            List<string> notes = [.. obstacles.Distinct(), .. change.Notes];
+            List<string> notes = [.. obstacles.Distinct(), .. change.Notes.Except(change.Clients.SelectMany(one => one.Obstacles))];
             notes.Take(MaxNotes).ToList().ForEach(note => Say($"{change.Tenant}: {note}"));
             if (notes.Count > MaxNotes)
             {

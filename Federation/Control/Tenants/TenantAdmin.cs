@@ -108,7 +108,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             DefaultRegion = (reachable.Find(r => r.Region.Name == standby?.Region) ?? reachable.FirstOrDefault())?.Region.Name,
             Standby = standby is null ? null : new(standby.Region, standby.Standby),
             Registries = reachable.Where(static r => r.Registry is not null)
-                .ToDictionary(static r => r.Region.Name, r => Onboarding.RegistryCheck.UrlOf(r, tenant)),
+                .ToDictionary(static r => r.Region.Name, r => Onboarding.RegistryCheck.UrlOf(r with { Http = r.Https ?? r.Http }, tenant)),
             SecurityProtocol = reachable.FirstOrDefault()?.SignIn!.SecurityProtocol ?? "SASL_PLAINTEXT",
             Mechanism = SaslMechanisms.ScramSha512,
             Username = QualifiedName.Of(tenant, name),

@@ -43,6 +43,8 @@ public static class RedundancyChecks
             return null;
         }
 
+        var routes = Clients.ClientRouting.Of(image, tenant).Routes;
+        other = routes.Principals().Select(principal => routes.SpareOf(principal, facts.Region.Name)).OfType<string>().LastOrDefault(other);
         var (subject, arguments) = (FindingSubject.Topic(clusterName), ArgumentsOf(clusterName, "TOPIC"));
         var command = image.BundleOfTopic(tenant, name) is { } bundle ? $"fed bundle alter {bundle.Arguments} --mirror {other}"
             : federated is not null ? $"fed topic alter {arguments} --mirror {other}"

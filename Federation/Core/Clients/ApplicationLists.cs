@@ -83,6 +83,7 @@ internal static class ApplicationLists
             ReadTopics = Names(static part => part.ReadTopics),
             WrittenTopics = Names(static part => part.WrittenTopics),
             Groups = Names(static part => part.Groups),
+            ShareGroups = Names(static part => part.ShareGroups),
             TransactionalIds = Names(static part => part.TransactionalIds),
             LacksIdempotence = present.Exists(static part => part.LacksIdempotence),
             HasMoreNames = present.Exists(static part => part.HasMoreNames),

@@ -32,6 +32,9 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
     /// <summary>The groups of all types of which it is a member, or for which it commits.</summary>
     public IReadOnlyList<string> Groups { get; init; } = [];
 
+    /// <summary>Those of them that are share groups.</summary>
+    public IReadOnlyList<string> ShareGroups { get; init; } = [];
+
     /// <summary>The ids of its transactional producers.</summary>
     public IReadOnlyList<string> TransactionalIds { get; init; } = [];
 

@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Settings;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -66,6 +67,7 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         var next = wish.ApplyTo(routing.Routes, clients, regions);
         var ways = routing.WaysTo(next, regions);
         Describe(next, clients, ways);
+        yield return All.One(CheckDeadLetters());
         Refusal = WhyInvalid(routing.Routes, next, clients);
         if (Refusal is null && (WhyUnreachable(ways) ?? WhySplit(next, clients) ?? WhyHarmful()) is { } why)
         {
@@ -129,6 +131,23 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
             + $"{rule.To}. Stop its consumers of other regions, and then repeat --back"));
         Notes.AddRange(ways.Select(static way => way.From).Distinct().Where(from => SkipsUnreachable && _failures.ContainsKey(from))
             .Select(static from => $"{from} does not answer, so its groups continue at the last commits that have arrived"));
+    }
+
+    private IEnumerable<RegionCall> CheckDeadLetters()
+    {
+        var reads = Moving.Where(static one => one.Client.ShareGroups.Count > 0).SelectMany(static one => new[] { one.From, one.To })
+            .Distinct().Select(region => new ReadRegionSettings(new(region), []) { Limit = ClientHandOver.AnswerLimit, MayFail = true })
+            .ToDictionary(static read => read.Region.Name);
+        yield return All.Calls(reads.Values);
+        RegionSettings? SettingsOf(string region) =>
+            reads[region].Known is var known && known.Clusters.Contains(machine.Image.PlacementOf(new(region), tenant)) ? known : null;
+        for (var i = 0; i < Moving.Count; i++)
+        {
+            var found = ShareGroupCheck.OfDeadLetters(machine.Image, Moving[i], SettingsOf)
+                .ToLookup(one => one.IsObstacle, one => one.Text);
+            Moving[i] = Moving[i] with { Obstacles = [.. Moving[i].Obstacles, .. found[true]] };
+            Notes.AddRange(found[false].Except(Notes));
+        }
     }
 
     private List<string> ObstaclesOf(ClientApplication client, string to) =>

@@ -10,6 +10,7 @@ internal enum NameUse
     Read,
     Written,
     Group,
+    ShareGroup,
     Transaction,
 }
 
@@ -142,6 +143,7 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
             ReadTopics = NamesOf(NameUse.Read),
             WrittenTopics = NamesOf(NameUse.Written),
             Groups = NamesOf(NameUse.Group),
+            ShareGroups = NamesOf(NameUse.ShareGroup),
             TransactionalIds = NamesOf(NameUse.Transaction),
         };
     }

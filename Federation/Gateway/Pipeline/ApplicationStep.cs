@@ -111,6 +111,7 @@ internal sealed class ApplicationStep(IRequestStep next) : IRequestStep
         }
         else if (request is ShareFetchRequest share)
         {
+            use.Add(NameUse.ShareGroup, share.GroupId);
             foreach (var topic in share.Topics)
             {
                 use.Add(NameUse.Read, "", topic.TopicId);

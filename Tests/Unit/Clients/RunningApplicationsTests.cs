@@ -36,6 +36,10 @@ public sealed class RunningApplicationsTests(BridgeWorld world)
         Assert.EndsWith($"\tno\tno\ttopic {alone} has no mirror in us\n", (await ListAsync()).Output, StringComparison.Ordinal);
         Assert.Equal((false, "no", true), await ForecastsAsync());
 
+        var removal = await Fed.RunAsync(
+            ["mirror", "remove", mirrored, "--region", "us", "--tenant", tenant, "--dry-run", "--url", $"{world.Us.Http.BaseAddress}"]);
+        Assert.Contains($"a standby sends clients of {tenant} to us", removal.Errors, StringComparison.Ordinal);
+
         Task<FedRun> ListAsync(params string[] more) =>
             Fed.RunAsync(["clients", "list", "--tenant", tenant, "--url", $"{world.Us.Http.BaseAddress}", .. more]);
 

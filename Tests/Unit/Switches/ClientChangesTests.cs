@@ -4,6 +4,7 @@ using Federation.Control.Quorum;
 using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Settings;
 using Kernel.Ids;
 using Tests.Unit.Homes;
 using static Tests.Unit.Homes.OrdersLedger;
@@ -14,6 +15,7 @@ namespace Tests.Unit.Switches;
 public sealed class ClientChangesTests
 {
     private static readonly ClientWish ToUs = new ClientWish.Switch(null, "eu", "us");
+    private static readonly GroupSetting DeadLetters = new("demo.g", "errors.deadletterqueue.topic.name", "demo.orders");
 
     private readonly OrdersLedger _ledger = new();
     private readonly MachineDriver _driver = new(default);
@@ -183,6 +185,19 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_share_group_goes_only_where_it_has_its_offsets_and_a_dead_letter_topic()
+    {
+        _clients[0] = new("eu", _clients[0].Client with { ShareGroups = ["g"] });
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { KafkaReplicas = [new(Ap, Guid.NewGuid(), false)] });
+        Assert.Contains("gets no start offsets", Ask(new ClientWish.Switch(null, "eu", "ap")).Refusal!.Message, StringComparison.Ordinal);
+        _behind = "setting";
+        Assert.Contains("has no dead-letter topic in us", Ask(ToUs).Refusal!.Message, StringComparison.Ordinal);
+        _behind = null;
+        Ask(ToUs);
+        Assert.Equal("us", Serving);
+    }
+
+    [Fact]
     public void No_gateway_keeps_sending_clients_to_a_lost_region()
     {
         Ask(new ClientWish.Switch(null, null, "eu"));
@@ -233,6 +248,8 @@ public sealed class ClientChangesTests
         ReadClients read => new RegionClients(
             [.. _clients.Where(one => one.Region == read.Region.Name).Select(static one => one.Client)],
             _behind == "gateway" ? 0 : _ledger.Image.Version, _silent, ["clients"]),
+        ReadRegionSettings read => new RegionSettings(
+            [read.Region.Name], read.Region == Us && _behind == "setting" ? [] : [DeadLetters], [], []),
         RemoveMembers remove => _groups.Remove(remove.Group),
         ReadGroupOffsets read => new RegionOffset[] { new("g", new("demo.orders", 0), At(read.Region, "offset"), false, false) },
         RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, null, 1, [At(read.Region, "records"), 0]) },

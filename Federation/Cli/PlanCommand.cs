@@ -64,7 +64,9 @@ internal static class PlanCommand
         var staying = Array.FindAll(plan.Clients, static clients => !clients.Follow);
         if (staying.Length > 0)
         {
-            Output.Say($"Without `fed clients standby`, clients of {plan.Region}'s gateways need another region in bootstrap.servers:");
+            var without = plan.Applications?.Any(static one => one.FollowsLoss == "cluster") == true
+                ? "If the gateways are lost too, and without" : "Without";
+            Output.Say($"{without} `fed clients standby`, clients of {plan.Region}'s gateways need another region in bootstrap.servers:");
         }
 
         foreach (var clients in staying)

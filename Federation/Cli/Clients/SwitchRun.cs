@@ -118,6 +118,11 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
             });
         }
 
+        if (list.Switches.Any(static change => change.State == "done" && change.Clients.Any(static one => !one.HasArrived)))
+        {
+            Say("An idle client needs an old gateway until it has asked for metadata, which most do every five minutes.");
+        }
+
         bool Has(string state) => Array.Exists(list.Switches, one => one.State == state);
         var unfinished = Has("running") ? ExitCode.Partial : ExitCode.Ok;
         return Has("refused") ? ExitCode.Conflict : unfinished;

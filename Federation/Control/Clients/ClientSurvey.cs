@@ -12,6 +12,9 @@ namespace Federation.Control.Clients;
 /// <summary>Asks all regions for their applications, and forecasts whether they would follow. It needs no quorum. Thread-safe.</summary>
 internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf)
 {
+    /// <summary>Also lists those that were connected in the last minutes. Gateways without their cluster close connections.</summary>
+    public bool WithRecent { get; init; }
+
     /// <summary>Throws <see cref="RefusedException"/> for a region that does not exist.</summary>
     /// <param name="region">Null for all.</param>
     /// <param name="to">The target of a switch; null for each application's most likely one.</param>
@@ -57,12 +60,14 @@ internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegio
         var answers = await Task.WhenAll(regions.Select(name => AskAsync(name, tenant, cancel))).ConfigureAwait(false);
         var listeners = answers.Where(static one => one.Problem is null)
             .ToDictionary(static one => one.Region, static one => one.Clients!.Listeners);
+        bool IsListed(ClientApplication client, string at) =>
+            client.Connections > 0 || (WithRecent && ClientRouting.Of(image, client.Tenant).Routes.Serves(client.Principal, at));
         List<ClientOutlook> outlooks =
         [
             .. from answer in answers
                where (region ?? answer.Region) == answer.Region
                from client in answer.Clients?.Applications ?? []
-               where client.Connections > 0 && audience.Sees(client.Tenant)
+               where IsListed(client, answer.Region) && audience.Sees(client.Tenant)
                group client by (client.Tenant, client.Principal, answer.Region) into same
                from outlook in same.Select(new FollowForecast(image, same.Key, to, name => listeners.GetValueOrDefault(name)).Of)
                select outlook,

@@ -63,7 +63,7 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         var silent = homes.SelectMany(topic => topic.Mirrors.Where(mirror => topic.CutOf(mirror) is null && !mirrors.IsUsable(topic, mirror))).Distinct();
         var report = peerOf(lost) is { } peer ? await peer.ReportAsync(cancel).ConfigureAwait(false) : null;
         var survey = report is { SilentSinceMs: null }
-            ? new ClientSurvey(ledger, peerOf).ListAsync(Audience.All, region, to, cancel) : null;
+            ? new ClientSurvey(ledger, peerOf) { WithRecent = true }.ListAsync(Audience.All, region, to, cancel) : null;
         var known = acceptsRecent
             ? (await groups.Recent.GetAsync(cancel).ConfigureAwait(false)).Value.All
             : await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);

@@ -74,7 +74,10 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             : known.Troubles;
         unknown = [.. unknown, .. await differences.ConfigureAwait(false)];
         var listed = survey is null ? null : await survey.ConfigureAwait(false);
-        var applications = listed?.Applications.Where(one => IsLost(one.Tenant)).ToArray();
+
+        // While all clusters answer, an application without a connection has ended.
+        var applications = listed?.Applications.Where(one => IsLost(one.Tenant) && (one.Connections > 0 || known.Troubles.Length > 0))
+            .ToArray();
         var unlisted = listed?.Unknown.Where(one => one.Region == region).Select(one => $"some applications of {region}: {one.Reason}");
         unknown = [.. unknown, .. unlisted ?? []];
         var cuts = bundles.Select(bundle => CutRules.WhyNoCut(image.LogOf(bundle)) is { } noCut

@@ -134,6 +134,7 @@ internal static class Examples
         "fed capacity --rate 10M --compression 4 --groups 3 --regions 3 --mirrors 1 --retention 30d --local-retention 2h",
         "fed init --region eu-west=eu-1.example,eu-2.example,eu-3.example",
         "fed init --region eu-west=eu.example --region us-east=us.example --witness witness.example",
+        "fed init --region eu=m1,m2,m3 --zone az1=m1,10.0.1.0/24 --zone az2=m2,10.0.2.0/24 --zone az3=m3,10.0.3.0/24",
         "fed cert --out certs eu-west.example us-east.example",
         "fed operator alice --role admin --file operators",
         "fed operator bob --role admin --tenant acme --file operators",

@@ -72,13 +72,14 @@ internal static class TrafficCommands
         var csv = new Option<bool>("--csv") { Description = "Print CSV with exact numbers, for spreadsheets" };
         var links = new Option<bool>("--links") { Description = "Show each link's present round trip, rate and saving instead" };
         var linkBytes = new Option<bool>("--link-bytes") { Description = "Add the bytes between regions, which a terminal always shows" };
-        const string Purpose = "What each tenant has written, read, stored and sent between regions on each day of a month";
-        var command = new Command("usage", Purpose) { month, tenant, total, regions, csv, linkBytes, links };
+        var zoneBytes = new Option<bool>("--zone-bytes") { Description = "Add the bytes between zones, which a terminal shows if any" };
+        const string Purpose = "What each tenant has written, read, stored and sent between regions and zones on each day of a month";
+        var command = new Command("usage", Purpose) { month, tenant, total, regions, csv, linkBytes, zoneBytes, links };
         return command.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(links))
             {
-                Option[] others = [month, total, regions, csv, linkBytes];
+                Option[] others = [month, total, regions, csv, linkBytes, zoneBytes];
                 return Array.Find(others, other => parsed.GetResult(other) is { Implicit: false }) is { } given
                     ? throw new CliException($"--links shows the present, and cannot be combined with {given.Name}", ExitCode.Usage)
                     : await ShowLinksAsync(client, parsed, parsed.GetValue(tenant), cancel).ConfigureAwait(false);
@@ -93,20 +94,23 @@ internal static class TrafficCommands
             var (report, _) = await client.GetAsync(ControlClient.OfTenant(path, parsed.GetValue(tenant)), TrafficJson.Default.UsageReport, cancel).ConfigureAwait(false);
             if (parsed.GetValue(csv))
             {
-                Output.PrintUtf8(report.ToCsv(parsed.GetValue(linkBytes)), parsed.InvocationConfiguration.Output);
+                Output.PrintUtf8(
+                    report.ToCsv(parsed.GetValue(linkBytes), parsed.GetValue(zoneBytes)), parsed.InvocationConfiguration.Output);
             }
             else
             {
                 // Scripts find the columns that they expect.
                 string[] Link(string cell) => parsed.GetValue(linkBytes) || !Console.IsOutputRedirected ? [cell] : [];
+                var hasZones = report.Rows.Any(static row => row.ZoneBytes > 0);
+                string[] Zones(string cell) => parsed.GetValue(zoneBytes) || (hasZones && !Console.IsOutputRedirected) ? [cell] : [];
                 var period = parsed.GetValue(total) ? "MONTH" : "DAY";
                 Output.Print(
                     report, TrafficJson.Default.UsageReport, format,
-                    ["TENANT", period, "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE", .. Link("LINK")],
+                    ["TENANT", period, "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE", .. Link("LINK"), .. Zones("ZONES")],
                     report.Rows.Select(string[] (row) =>
                     [
                         row.Tenant, row.Period, row.Region ?? "all", Bytes(row.BytesIn), $"{row.RecordsIn}", Bytes(row.BytesOut),
-                        Bytes(row.StoredBytes), Bytes(row.RemoteBytes), .. Link(Bytes(row.LinkBytes)),
+                        Bytes(row.StoredBytes), Bytes(row.RemoteBytes), .. Link(Bytes(row.LinkBytes)), .. Zones(Bytes(row.ZoneBytes)),
                     ]),
                     parsed.InvocationConfiguration.Output, keepsTenant: true);
             }

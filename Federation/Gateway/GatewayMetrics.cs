@@ -97,6 +97,7 @@ internal sealed class GatewayMetrics
         OfTenants("federation_gateway_tenant_received_bytes_total", "Bytes of requests from the tenant's clients.", static tenant => tenant.ReceivedBytes);
         OfTenants("federation_gateway_tenant_answered_bytes_total", "Bytes of answers to the tenant's clients.", static tenant => tenant.AnsweredBytes);
         OfTenants("federation_gateway_tenant_refusals_total", "Requests of which an ACL, a policy or a quota refused a part or all.", static tenant => tenant.Refusals);
+        OfTenants("federation_gateway_tenant_zone_bytes_total", "The tenant's bytes between zones.", static tenant => tenant.ZoneBytes);
 
         void OfTenants(string name, string help, Func<TenantMetrics, long> value)
         {

@@ -7,6 +7,7 @@ internal sealed class TenantMetrics
     private long _receivedBytes;
     private long _answeredBytes;
     private long _refusals;
+    private long _zoneBytes;
 
     public long Requests => Interlocked.Read(ref _requests);
 
@@ -16,6 +17,10 @@ internal sealed class TenantMetrics
 
     /// <summary>Requests of which an ACL, a policy or a quota refused at least a part.</summary>
     public long Refusals => Interlocked.Read(ref _refusals);
+
+    public long ZoneBytes => Interlocked.Read(ref _zoneBytes);
+
+    public void CrossedZones(long bytes) => Interlocked.Add(ref _zoneBytes, bytes);
 
     public void Request(int bytes)
     {

@@ -78,6 +78,16 @@ internal sealed class TrafficMeter
         }
     }
 
+    /// <summary>Counts bytes that have passed from one zone to another.</summary>
+    public void CountBetweenZones(string tenant, long bytes)
+    {
+        var counts = Counts;
+        lock (counts)
+        {
+            counts.AddBetweenZones(tenant, bytes);
+        }
+    }
+
     /// <summary>Records the member or the transactional id of a request that a coordinator has accepted.</summary>
     public void CountClient(string tenant, IWireMessage request, IWireMessage response)
     {

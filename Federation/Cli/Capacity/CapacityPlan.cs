@@ -27,6 +27,9 @@ internal sealed record CapacityPlan
     /// <summary>Of all links together.</summary>
     public required double BytesPerSecondBetweenRegions { get; init; }
 
+    /// <summary>Within one region, while all regions run, if gateways know the zones of their clients.</summary>
+    public required double BytesPerSecondBetweenZones { get; init; }
+
     /// <summary>The limits of one federation that the plan exceeds, each with what helps.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 

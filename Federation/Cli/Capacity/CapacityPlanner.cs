@@ -113,8 +113,36 @@ internal sealed class CapacityPlanner
             DiskBytes = disks.Value,
             ObjectStoreBytes = objects.Value,
             BytesPerSecondBetweenRegions = between.Value,
+            BytesPerSecondBetweenZones = BetweenZones(Of((total / regions).Value, BytesPerSecond), stored, mirrored),
             Steps = _steps,
         };
+    }
+
+    /// <summary>Clients, links, leaders and each partition's replicas are spread evenly over the zones.</summary>
+    private double BetweenZones(Amount written, Amount stored, Amount mirrored)
+    {
+        var (zones, replicas) = ((int)_input.Zones, (int)_input.Replicas);
+        if (zones == 1)
+        {
+            return 0;
+        }
+
+        Amount Share(int some) => new((double)some / zones, $"{some}/{zones} zones");
+        var besideLeader = Enumerable.Range(0, replicas).CountBy(replica => replica % zones).Sum(static zone => zone.Value * zone.Value);
+        var followers = Count(replicas - ((double)besideLeader / replicas), "follower in another zone", "followers in other zones");
+        var writes = Step("between zones: producers", written * Share(zones - 1), BytesPerSecond)
+            + Step("between zones: replication", stored * followers, BytesPerSecond);
+        if (mirrored.Value > 0)
+        {
+            writes += Step("between zones: links", (mirrored + mirrored) * Share(zones - 1), BytesPerSecond);
+        }
+
+        var read = written * Count(_input.Groups, "group");
+        var reads = Step("between zones: consumers", read * Share(Math.Max(0, zones - replicas)), BytesPerSecond);
+        var sum = Step("between a region's zones", writes + reads, BytesPerSecond);
+        Step("between a region's zones in 30 days", sum * Seconds(MonthSeconds), Bytes);
+        Step("between zones if clients' zones are unknown", writes + (read * Share(zones - 1)), BytesPerSecond);
+        return sum.Value;
     }
 
     /// <param name="fetched">What consumers and links read.</param>

@@ -14,6 +14,12 @@ internal static class InitCommand
 
     private static readonly Option<string?> Witness = new("--witness") { Description = "For two regions: the host of a small machine in a third place, which gives them a third vote" };
 
+    private static readonly Option<string[]> Zones = new("--zone")
+    {
+        Description = "An availability zone with its machines and the networks of its clients, as NAME=HOST,10.0.1.0/24; repeatable",
+        DefaultValueFactory = _ => [],
+    };
+
     private static readonly Option<string[]> Kafka = new("--kafka")
     {
         Description = "A region that uses Apache Kafka and runs no brokers of its own, as REGION=HOST:PORT,HOST:PORT; repeatable",
@@ -43,7 +49,7 @@ internal static class InitCommand
     public static Command Build() =>
         new Command("init", "Writes configurations, certificates, an operator's token and systemd units for the machines of a new federation")
         {
-            Regions, Witness, Kafka, CommandConfig, Out, Operator, Also, Days, PortOffset,
+            Regions, Zones, Witness, Kafka, CommandConfig, Out, Operator, Also, Days, PortOffset,
         }.Runs(static (parsed, _) => Task.FromResult(Run(parsed)));
 
     private static int Run(ParseResult parsed)
@@ -63,13 +69,14 @@ internal static class InitCommand
         // Before the questions, so that no answer is in vain, and after them, because they take time.
         InitFolder.CheckEmpty(folder);
         var layout = LayoutOf(parsed);
-        var kafka = KafkaSection.Read(
-            layout, parsed.GetValue(Kafka)!, parsed.GetValue(CommandConfig)!,
-            warning => parsed.InvocationConfiguration.Error.WriteLine($"fed: {warning}"));
+        void Warn(string warning) => parsed.InvocationConfiguration.Error.WriteLine($"fed: {warning}");
+        var zones = new MachineZones(layout, parsed.GetValue(Zones)!);
+        var kafka = KafkaSection.Read(layout, parsed.GetValue(Kafka)!, parsed.GetValue(CommandConfig)!, Warn);
+        zones.Warnings().ToList().ForEach(Warn);
         InitFolder.CheckEmpty(folder);
         try
         {
-            parsed.InvocationConfiguration.Output.Write(new InitFolder(folder, layout, offset, kafka).Write(name, valid, also));
+            parsed.InvocationConfiguration.Output.Write(new InitFolder(folder, layout, offset, kafka, zones).Write(name, valid, also));
             return ExitCode.Ok;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)

@@ -5,7 +5,8 @@ namespace Federation.Cli.Machines;
 /// <summary>The folder that `fed init` writes: the authority, the operator's token, and a folder for each machine.</summary>
 /// <param name="portOffset">Is added to all ports.</param>
 /// <param name="kafka">For each region on Apache Kafka.</param>
-internal sealed class InitFolder(string folder, FederationLayout layout, int portOffset, Dictionary<string, KafkaSection> kafka)
+internal sealed class InitFolder(
+    string folder, FederationLayout layout, int portOffset, Dictionary<string, KafkaSection> kafka, MachineZones zones)
 {
     // These names have a dot, which the names of the machines' folders cannot have.
     private const string TokenFile = "operator.token";
@@ -46,7 +47,7 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
             }
 
             // The operator may add the password of Redis.
-            SecretFile.Write(Path.Combine(own, FileName), new MachineConfig(layout, machine, portOffset, cluster).ToString());
+            SecretFile.Write(Path.Combine(own, FileName), new MachineConfig(layout, machine, portOffset, cluster, zones).ToString());
             if (machine.HasAllRoles)
             {
                 SecretFile.Write(Path.Combine(own, OperatorsFile), OperatorCommand.LineOf(operatorName, "admin", token));

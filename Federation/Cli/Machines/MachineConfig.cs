@@ -5,7 +5,8 @@ namespace Federation.Cli.Machines;
 /// <summary>The configuration of a machine of a new federation. Other machines can connect only to listeners with TLS. Pure.</summary>
 /// <param name="portOffset">Is added to all ports.</param>
 /// <param name="kafka">Null if the region has brokers of its own.</param>
-internal sealed class MachineConfig(FederationLayout layout, PlannedMachine machine, int portOffset, KafkaSection? kafka)
+internal sealed class MachineConfig(
+    FederationLayout layout, PlannedMachine machine, int portOffset, KafkaSection? kafka, MachineZones zones)
 {
     public const string FileName = "region.yaml";
     public const string OperatorsFile = "operators";
@@ -49,7 +50,7 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
 
     private string Machine() => $$"""
         # Machine {{machine.Name}}. `fed run --check` finds mistakes; docs/reference/settings.md explains the settings.
-        region: "{{machine.Region.Name}}"
+        region: "{{machine.Region.Name}}"{{(zones.Of(machine) is { } zone ? $"\nzone: \"{zone}\"" : "")}}
         node: "{{machine.Name}}"
         roles: [{{(machine.IsWitness ? "witness" : Roles())}}]
 
@@ -98,8 +99,16 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
         gateway:
           number: {machine.Number - 1}
           listeners:
-            tenants: {Listener(TenantsPort, "sasl")}
+            tenants: {Listener(TenantsPort, "sasl")}{ClientZones()}
         """;
+
+    private string ClientZones()
+    {
+        var lines = string.Concat(
+            zones.NetworksOf(machine).Select(static zone => $"\n    \"{zone.Key}\": [\"{string.Join("\", \"", zone)}\"]"));
+        const string Comment = "# Clients in these networks are served in their own zone. The table is the same in the whole region.";
+        return lines.Length == 0 ? "" : $"\n  {Comment}\n  client-zones:{lines}";
+    }
 
     private string Quota() => $"""
         quota:

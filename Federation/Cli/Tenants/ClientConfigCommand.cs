@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kernel;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Tenants;
@@ -16,6 +17,7 @@ internal static class ClientConfigCommand
             Description = "The region of `fed clients standby`, or none. Adds its addresses and short timeouts (default: the credential's)",
             CustomParser = RegionNames.Read,
         };
+        var zone = new Option<string?>("--zone") { Description = "The client's availability zone. Adds a client id that names it" };
         var caFile = new Option<string>("--ca-file")
         {
             Description = "With TLS: the file to write the CA certificate to. Only librdkafka and kafka-python need it",
@@ -28,10 +30,15 @@ internal static class ClientConfigCommand
         };
         var command = new Command("client-config", "Prints a Kafka client's configuration for a new credential")
         {
-            kind, region, standby, caFile, file,
+            kind, region, standby, zone, caFile, file,
         };
         return command.Runs(async (parsed, cancel) =>
         {
+            if (parsed.GetValue(zone) is { } name && ZoneNetworks.WhyInvalidName(name) is { } why)
+            {
+                throw new CliException($"--zone: {why}", ExitCode.Usage);
+            }
+
             if (parsed.GetValue(file) is null && !Console.IsInputRedirected)
             {
                 throw new CliException("pass the credential: fed credential create NAME --tenant TENANT -o json | fed client-config --for java", ExitCode.Usage);
@@ -41,7 +48,8 @@ internal static class ClientConfigCommand
             var chosen = CredentialFile.RegionOf(credential, parsed.GetValue(region), parsed.InvocationConfiguration.Error);
             credential = WithStandby(credential, chosen, parsed.GetValue(standby), parsed.InvocationConfiguration.Error);
             var bootstrap = credential.Bootstrap[chosen];
-            await PrintAsync(parsed.GetValue(kind)!, credential, bootstrap, parsed.GetValue(caFile)!, cancel).ConfigureAwait(false);
+            await PrintAsync(parsed.GetValue(kind)!, credential, bootstrap, parsed.GetValue(caFile)!, parsed.GetValue(zone), cancel)
+                .ConfigureAwait(false);
             return ExitCode.Ok;
         });
     }
@@ -66,7 +74,8 @@ internal static class ClientConfigCommand
     }
 
     /// <summary>Prints the configuration. If the client reads the CA certificate from a file, saves it to <paramref name="caFile"/> first.</summary>
-    internal static async Task PrintAsync(string kind, IssuedCredential credential, string bootstrap, string caFile, CancellationToken cancel)
+    internal static async Task PrintAsync(
+        string kind, IssuedCredential credential, string bootstrap, string caFile, string? zone, CancellationToken cancel)
     {
         var path = Path.GetFullPath(caFile);
         if (credential.Ca is not null && kind is "librdkafka" or "kafka-python")
@@ -75,7 +84,7 @@ internal static class ClientConfigCommand
             Output.Say($"the CA certificate is in {path}");
         }
 
-        Console.Out.Write(ClientConfigs.Write(kind, credential, bootstrap, path));
+        Console.Out.Write(ClientConfigs.Write(kind, credential, bootstrap, path, zone));
     }
 
     /// <summary>

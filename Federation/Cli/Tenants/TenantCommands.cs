@@ -127,7 +127,7 @@ internal static class TenantCommands
             Console.Out.Write(ClientConfigs.Comment(kind, $"schema registry in region {registry.Region}: {ClientConfigs.Registry(kind, credential, registry.Url)}"));
         }
 
-        await ClientConfigCommand.PrintAsync(kind, credential, bootstrap, "ca.pem", cancel).ConfigureAwait(false);
+        await ClientConfigCommand.PrintAsync(kind, credential, bootstrap, "ca.pem", zone: null, cancel).ConfigureAwait(false);
     }
 
     /// <summary>How far a tenant's set-up is; null if the region does not know, or has an older version.</summary>

@@ -17,8 +17,16 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
     /// <summary>The same for the bytes between regions. Older releases ignore both, and so still read the file.</summary>
     public uint? LinkChecksum { get; init; }
 
+    /// <summary>The same for the bytes between zones.</summary>
+    public uint? ZoneChecksum { get; init; }
+
     public static byte[] Write(UsageSheet sheet) => JsonSerializer.SerializeToUtf8Bytes(
-        new(PresentFormat, sheet.Tenants) { Checksum = ChecksumOf(sheet), LinkChecksum = LinkChecksumOf(sheet) },
+        new(PresentFormat, sheet.Tenants)
+        {
+            Checksum = ChecksumOf(sheet),
+            LinkChecksum = ChecksumOf(sheet, static used => used.LinkBytes),
+            ZoneChecksum = ChecksumOf(sheet, static used => used.ZoneBytes),
+        },
         UsageFileJson.Default.UsageFile);
 
     /// <summary>Throws <see cref="InvalidDataException"/> and <see cref="IOException"/>.</summary>
@@ -40,10 +48,12 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
     }
 
     private bool Matches(UsageSheet sheet) =>
-        (Checksum is null || Checksum == ChecksumOf(sheet)) && (LinkChecksum is null || LinkChecksum == LinkChecksumOf(sheet));
+        (Checksum is null || Checksum == ChecksumOf(sheet))
+        && (LinkChecksum is null || LinkChecksum == ChecksumOf(sheet, static used => used.LinkBytes))
+        && (ZoneChecksum is null || ZoneChecksum == ChecksumOf(sheet, static used => used.ZoneBytes));
 
-    private static uint LinkChecksumOf(UsageSheet sheet) => Crc32C.Compute(Encoding.UTF8.GetBytes(string.Join(
-        ' ', sheet.Tenants.OrderBy(static tenant => tenant.Key, StringComparer.Ordinal).Select(static tenant => tenant.Value.LinkBytes))));
+    private static uint ChecksumOf(UsageSheet sheet, Func<TenantUsage, long> figure) => Crc32C.Compute(Encoding.UTF8.GetBytes(string.Join(
+        ' ', sheet.Tenants.OrderBy(static tenant => tenant.Key, StringComparer.Ordinal).Select(tenant => figure(tenant.Value)))));
 
     private static uint ChecksumOf(UsageSheet sheet) => Crc32C.Compute(Encoding.UTF8.GetBytes(string.Concat(
         from tenant in sheet.Tenants.OrderBy(static tenant => tenant.Key, StringComparer.Ordinal)

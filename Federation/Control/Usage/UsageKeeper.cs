@@ -99,6 +99,7 @@ public sealed class UsageKeeper : IAsyncDisposable
         _takenAt = now.Monotonic;
         var used = tenants.Select(static one =>
             (one.Key, new TenantUsage(one.Value.BytesIn, one.Value.RecordsIn, one.Value.BytesOut, 0, 0))).ToList();
+        used.AddRange(report.BetweenZones.Select(static sent => (sent.Key, TenantUsage.None with { ZoneBytes = sent.Value })));
         lock (_linkBytes)
         {
             used.AddRange(_linkBytes.Select(static sent => (sent.Key, TenantUsage.None with { LinkBytes = sent.Value })));

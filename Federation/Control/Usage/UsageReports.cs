@@ -32,6 +32,7 @@ internal sealed class UsageReports(ControlOptions options)
                 row.Value.StoredBytes, row.Value.RemoteBytes)
             {
                 LinkBytes = row.Value.LinkBytes,
+                ZoneBytes = row.Value.ZoneBytes,
             })
             .OrderBy(static row => row.Tenant, StringComparer.Ordinal).ThenBy(static row => row.Period, StringComparer.Ordinal).ThenBy(static row => row.Region, StringComparer.Ordinal);
         UsageRow[] sorted = [.. rows];

@@ -38,10 +38,14 @@ public sealed record TrafficReport(IReadOnlyList<CountedPartition> Partitions, I
     /// <summary>The group members and transactional ids of imported tenants.</summary>
     public IReadOnlyList<PassedClient> Passed { get; init; } = [];
 
+    /// <summary>The tenants' bytes between zones. They are not in the JSON: the control node gets them as usage.</summary>
+    internal IReadOnlyList<KeyValuePair<string, long>> BetweenZones { get; init; } = [];
+
     /// <summary>Several reports about the same time.</summary>
     public static TrafficReport Join(IReadOnlyList<TrafficReport> reports) =>
         new([.. reports.SelectMany(static report => report.Partitions)], [.. reports.SelectMany(static report => report.Producers)])
         {
             Passed = [.. reports.SelectMany(static report => report.Passed).Distinct()],
+            BetweenZones = [.. reports.SelectMany(static report => report.BetweenZones)],
         };
 }

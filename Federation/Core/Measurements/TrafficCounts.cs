@@ -10,6 +10,10 @@ public sealed class TrafficCounts
     private readonly Dictionary<(RequestedTopic Topic, int Partition), Traffic> _partitions = [];
     private readonly Dictionary<(RequestedTopic Topic, string Principal, ClientLibrary Library, short Acks), (ClientSoftware Software, string ClientId, long Records)> _producers = [];
     private readonly HashSet<PassedClient> _passed = [];
+    private readonly Dictionary<string, long> _betweenZones = [];
+
+    internal void AddBetweenZones(string tenant, long bytes) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(_betweenZones, tenant, out _) += bytes;
 
     internal void Add(PassedClient client) => _passed.Add(client);
 
@@ -33,8 +37,9 @@ public sealed class TrafficCounts
             ]);
         _partitions.Clear();
         _producers.Clear();
-        report = report with { Passed = [.. _passed] };
+        report = report with { Passed = [.. _passed], BetweenZones = [.. _betweenZones] };
         _passed.Clear();
+        _betweenZones.Clear();
         return report;
     }
 }

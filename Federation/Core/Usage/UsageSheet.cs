@@ -12,6 +12,9 @@ public sealed record TenantUsage(long BytesIn, long RecordsIn, long BytesOut, lo
     /// <summary>Sent to other regions, after compression.</summary>
     public long LinkBytes { get; init; }
 
+    /// <summary>Sent between the zones of the region.</summary>
+    public long ZoneBytes { get; init; }
+
     /// <summary>Together with the usage of the same place at another time, or as another process has counted it. It is the same storage, so that is not added.</summary>
     public TenantUsage Then(TenantUsage other) => Plus(other) with { StoredBytes = Math.Max(StoredBytes, other.StoredBytes), RemoteBytes = Math.Max(RemoteBytes, other.RemoteBytes) };
 
@@ -21,6 +24,7 @@ public sealed record TenantUsage(long BytesIn, long RecordsIn, long BytesOut, lo
             RemoteBytes + other.RemoteBytes)
         {
             LinkBytes = LinkBytes + other.LinkBytes,
+            ZoneBytes = ZoneBytes + other.ZoneBytes,
         };
 }
 
@@ -46,7 +50,8 @@ public sealed record UsageSheet(SheetId Id, long Version, IReadOnlyDictionary<st
     /// <summary>Whether a counter can have written it.</summary>
     public bool IsLegal() => Id.IsLegal() && Version > 0 && Tenants is not null && Tenants.All(static tenant =>
         TenantId.IsLegal(tenant.Key)
-            && tenant.Value is { BytesIn: >= 0, RecordsIn: >= 0, BytesOut: >= 0, StoredBytes: >= 0, RemoteBytes: >= 0, LinkBytes: >= 0 });
+            && tenant.Value is { BytesIn: >= 0, RecordsIn: >= 0, BytesOut: >= 0, StoredBytes: >= 0, RemoteBytes: >= 0, LinkBytes: >= 0 }
+            && tenant.Value.ZoneBytes >= 0);
 
     /// <summary>The usage in the sheets of one day.</summary>
     public static IReadOnlyDictionary<(string Tenant, string Region), TenantUsage> Sum(IEnumerable<UsageSheet> sheets) => sheets

@@ -65,6 +65,16 @@ internal sealed class TenantConnection(
     /// <summary>See <see cref="IConnectionQuota.MayWait"/>.</summary>
     public bool MayWait => _quota?.MayWait == true;
 
+    /// <summary>Adds to the tenant's bytes between zones, in its usage and its metric. Thread-safe.</summary>
+    public void AddBetweenZones(long bytes)
+    {
+        if (bytes > 0)
+        {
+            TenantMetrics.CrossedZones(bytes);
+            Traffic.CountBetweenZones(Tenant.Names.Tenant.Name, bytes);
+        }
+    }
+
     /// <summary>See <see cref="IConnectionQuota.WaitAsync"/>.</summary>
     public Task<string?> WaitAsync() => _quota is { } quota ? quota.WaitAsync() : Task.FromResult<string?>(null);
 

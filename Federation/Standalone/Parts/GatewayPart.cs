@@ -56,6 +56,8 @@ internal sealed class GatewayPart : IRegionPart
         {
             Region = region,
             RegionSlot = context.Slot,
+            Zone = context.Options.Zone,
+            ClientZones = role.ClientZones,
             Bind = open?.Bind,
             AdvertisedHost = open?.Advertised.Host,
             AdvertisedPort = open?.Advertised.Port,

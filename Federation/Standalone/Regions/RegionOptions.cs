@@ -6,6 +6,7 @@ using Federation.Clusters.Tokens;
 using Federation.Control.Events;
 using Federation.Control.Peers;
 using Federation.Core.Regions;
+using Federation.Core.Routing;
 using Federation.Gateway;
 using Federation.Gateway.SignIn;
 using Kernel.Ids;
@@ -194,6 +195,9 @@ public sealed record GatewayRole
     /// <summary>The listeners that do not belong to one tenant.</summary>
     internal IEnumerable<ListenerOptions> SharedListeners => Listeners.Where(static listener => listener.Implies.Only is null);
 
+    /// <summary>The zones of clients, by their addresses.</summary>
+    internal ZoneTable ClientZones { get; init; } = ZoneTable.Empty;
+
     /// <summary>How clients sign in with tokens of an identity provider; null: they cannot.</summary>
     public TokenOptions? Tokens { get; init; }
 
@@ -262,6 +266,9 @@ public sealed record HttpRole(ListenerOptions Listener, ListenerOptions? Https =
 public sealed record RegionOptions
 {
     public required RegionId Region { get; init; }
+
+    /// <summary>The availability zone of this process; null if it has none.</summary>
+    public string? Zone { get; init; }
 
     /// <summary>Bootstrap brokers of the region's default cluster.</summary>
     public required IReadOnlyList<DnsEndPoint> Cluster { get; init; }

@@ -7,7 +7,7 @@ namespace Federation.Standalone.Run;
 
 /// <summary>Reads `broker`: this process's node of one of the region's clusters, which is a broker, a controller, or both.</summary>
 /// <param name="region">The region's name. It is also the name of the default cluster, and a cluster's name is its id if the file names none.</param>
-internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, string region)
+internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, string region, string? zone)
 {
     /// <param name="data">The data folder of the process.</param>
     /// <param name="isBroker">Whether this process has the role broker.</param>
@@ -39,7 +39,7 @@ internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, 
             ClusterId = broker.Text("cluster-id") ?? further ?? (controllers.Count > 0 ? region : null),
             Controllers = controllers,
             IsOnlyController = !isBroker,
-            Rack = broker.Text("rack"),
+            Rack = ZoneReader.ReadRack(broker, zone),
             Flush = broker.Choice("flush", FlushMode.Batch, ("batch", FlushMode.Batch), ("os", FlushMode.Os)),
             Properties = hasStore && !isBroker ? new Dictionary<string, string>(properties, StringComparer.Ordinal) { [TieringReader.SystemProperty] = "true" } : properties,
             Tiering = tiering,

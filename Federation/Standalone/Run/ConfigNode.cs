@@ -250,6 +250,13 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
     /// <param name="preventsStart">See <see cref="ConfigMistake.PreventsStart"/>.</param>
     public void Mistake(string name, string message, bool preventsStart = true) => file.Add(PathOf(name), LineOf(name), message, preventsStart);
 
+    /// <summary>Adds a mistake in an entry of a <see cref="List"/>, at the entry's own line.</summary>
+    public void MistakeInEntry(string name, int index, string message)
+    {
+        var entry = (Find(name) as YamlSequenceNode)?.Children.ElementAtOrDefault(index);
+        file.Add(PathOf(name), (int?)entry?.Start.Line ?? LineOf(name), message, preventsStart: true);
+    }
+
     /// <summary>Adds one mistake for a section that has no effect, if the file has it, instead of one for each of its settings.</summary>
     public void Refuse(string name, string message)
     {

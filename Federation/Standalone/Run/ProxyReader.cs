@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Protocol.Transport;
 
 namespace Federation.Standalone.Run;
@@ -34,13 +33,13 @@ internal static class ProxyReader
         var networks = new List<IPNetwork>();
         foreach (var text in listener.List(Networks) ?? [])
         {
-            if (Parse(text) is { } network)
+            if (Kernel.Networks.Parse(text) is { } network)
             {
                 networks.Add(network);
             }
             else
             {
-                listener.Mistake(Networks, $"'{text}' is not a network; write its first address and the length of its prefix, as 10.0.0.0/8 or fd00::/8");
+                listener.Mistake(Networks, $"'{text}' is not a network; {Kernel.Networks.Form}");
             }
         }
 
@@ -55,11 +54,4 @@ internal static class ProxyReader
             listener.Refuse(name, "is only for the gateway's Kafka listeners; remove the line, and let the load balancer connect to this port without the PROXY protocol");
         }
     }
-
-    /// <summary>The runtime reads 10/8 as 0.0.0.0/8, and 10.1.2.3/8 as 10.0.0.0/8. Both would trust addresses that the operator may not have meant.</summary>
-    private static IPNetwork? Parse(string text) =>
-        IPNetwork.TryParse(text, out var network) && IPAddress.TryParse(text.Split('/')[0], out var first) && first.Equals(network.BaseAddress)
-        && (first.AddressFamily == AddressFamily.InterNetworkV6 || network.ToString() == text)
-            ? network
-            : null;
 }

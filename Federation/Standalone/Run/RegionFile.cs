@@ -70,8 +70,9 @@ internal sealed class RegionFile
         var security = _tls is null ? ListenerSecurity.Open : ListenerSecurity.Mtls;
         var data = ReadDataFolder();
         var folder = Path.Combine(data, _region);
-        var broker = new BrokerReader(_root.Section("broker"), _listeners, _region).Read(data, Has("broker"), Has("controller"));
-        var gateway = ReadGateway();
+        var zone = ZoneReader.ReadZone(_root);
+        var broker = new BrokerReader(_root.Section("broker"), _listeners, _region, zone).Read(data, Has("broker"), Has("controller"));
+        var gateway = ReadGateway(zone);
         var linkSection = _root.Section("link");
         var link = _listeners.Read(linkSection, ("link", 18080));
         var compresses = linkSection.Choice("compression", true, ("zstd", true), ("none", false));
@@ -101,6 +102,7 @@ internal sealed class RegionFile
         var region = new RegionOptions
         {
             Region = new RegionId(_region),
+            Zone = zone,
             Cluster = bootstrap,
             Access = ClusterAccessReader.Read(cluster, Has("broker") && !_isOnKafka, _tls) ?? ReadOwnAccess(broker),
             Brokers = Has("broker") || Has("controller") ? [broker] : [],
@@ -342,7 +344,7 @@ internal sealed class RegionFile
         }
     }
 
-    private GatewayRole ReadGateway()
+    private GatewayRole ReadGateway(string? zone)
     {
         var gateway = _root.Section("gateway");
         var listeners = _listeners.ReadGateway(gateway);
@@ -350,6 +352,7 @@ internal sealed class RegionFile
         {
             Number = gateway.Number("number", 0, 0, 99),
             Listeners = listeners,
+            ClientZones = ZoneReader.ReadTable(gateway, zone),
             Tokens = TokenReader.Read(gateway.Section("oauth"), listeners),
             MaxSession = gateway.Seconds("max-session-seconds"),
             MaxConnectionRate = gateway.Rate("max-connection-rate", Gateway.GatewayOptions.DefaultMaxConnectionRate),

@@ -10,21 +10,24 @@ public static class ClientConfigs
 
     /// <summary>The configuration as text that ends with a line break. With a standby, it has the addresses of both regions.</summary>
     /// <param name="caFile">The file with the CA certificate, for clients that can read it only from a file.</param>
-    public static string Write(string kind, IssuedCredential c, string bootstrap, string caFile)
+    public static string Write(string kind, IssuedCredential c, string bootstrap, string caFile) => Write(kind, c, bootstrap, caFile, null);
+
+    /// <summary>The same, with a client id that tells gateways the client's zone.</summary>
+    /// <param name="zone">A valid name of a zone; null for none.</param>
+    public static string Write(string kind, IssuedCredential c, string bootstrap, string caFile, string? zone)
     {
+        string[] clientId = zone is null ? [] : [ClientId(kind, zone)];
         string[] regions = c.Standby is ({ } from, { } to) ? [from, to] : [];
         var addresses = Array.ConvertAll(regions, region => c.Bootstrap.GetValueOrDefault(region));
         if (!addresses.Contains(bootstrap) || addresses.Contains(null))
         {
-            return Connection(kind, c, bootstrap, caFile);
+            return With(kind, Connection(kind, c, bootstrap, caFile), clientId);
         }
 
-        // These two libraries take their settings in a call, which the last line ends.
-        var lines = Connection(kind, c, string.Join(',', addresses), caFile).Split('\n').SkipLast(1).ToList();
-        lines.InsertRange(lines.Count - (kind is "go" or "kafkajs" ? 1 : 0), StandbySettings.Of(kind));
+        var settings = With(kind, Connection(kind, c, string.Join(',', addresses), caFile), [.. clientId, .. StandbySettings.Of(kind)]);
         var urls = string.Join(',', regions.Select(region => c.Registries?.GetValueOrDefault(region)).OfType<string>());
         var registry = urls.Length > 0 ? Registry(kind, c, urls) + StandbySettings.OfRegistry(kind) : "list the URLs of both regions";
-        return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + string.Join('\n', lines) + "\n"
+        return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + settings
             + Comment(kind, $"schema registry: {registry}");
     }
 
@@ -35,6 +38,27 @@ public static class ClientConfigs
     /// <summary>A comment in the configuration's language, as a line.</summary>
     public static string Comment(string kind, string text) =>
         $"{(kind is "java" or "librdkafka" or "python" or "kafka-python" ? "#" : "//")} {text}\n";
+
+    private static string With(string kind, string connection, string[] settings)
+    {
+        // These two libraries take their settings in a call, which the last line ends.
+        var lines = connection.Split('\n').SkipLast(1).ToList();
+        lines.InsertRange(lines.Count - (kind is "go" or "kafkajs" ? 1 : 0), settings);
+        return string.Join('\n', lines) + "\n";
+    }
+
+    // Kafka Streams and Spring append to the id, so Java's zone comes first. Gateways recognize some other libraries by the id's start.
+    private static string ClientId(string kind, string zone) => kind switch
+    {
+        "java" => $"client.id=zone={zone},java",
+        "librdkafka" => $"client.id=rdkafka,zone={zone}",
+        "dotnet" => $"config.ClientId = \"rdkafka,zone={zone}\";",
+        "python" => $"config[\"client.id\"] = \"rdkafka,zone={zone}\"",
+        "kafkajs" => $"  clientId: 'kafkajs,zone={zone}',",
+        "go" => $"    kgo.ClientID(\"kgo,zone={zone}\"),",
+        "sarama" => $"config.ClientID = \"sarama,zone={zone}\"",
+        _ => $"config[\"client_id\"] = \"kafka-python,zone={zone}\"",
+    };
 
     private static string Connection(string kind, IssuedCredential c, string bootstrap, string caFile) => kind switch
     {

@@ -12,17 +12,20 @@ public sealed record UsageReport(string Month, UsageRow[] Rows, UnknownRegion[] 
     public string ToCsv() => ToCsv(withLinkBytes: false);
 
     /// <summary>The same, optionally with one more column. Programs that read the file may expect a fixed number of them.</summary>
-    public string ToCsv(bool withLinkBytes)
+    public string ToCsv(bool withLinkBytes) => ToCsv(withLinkBytes, withZoneBytes: false);
+
+    /// <summary>The same, optionally with the bytes between zones as the last column.</summary>
+    public string ToCsv(bool withLinkBytes, bool withZoneBytes)
     {
         var csv = new StringBuilder("period,tenant,region,bytes_in,records_in,bytes_out,stored_bytes,remote_bytes");
-        csv.Append(withLinkBytes ? ",link_bytes\r\n" : "\r\n");
+        csv.Append(withLinkBytes ? ",link_bytes" : "").Append(withZoneBytes ? ",zone_bytes" : "").Append("\r\n");
         foreach (var row in Rows)
         {
             csv.Append(
                 CultureInfo.InvariantCulture,
                 $"{Cell(row.Period)},{Cell(row.Tenant)},{Cell(row.Region ?? "")},{row.BytesIn},{row.RecordsIn},{row.BytesOut},");
             csv.Append(CultureInfo.InvariantCulture, $"{row.StoredBytes},{row.RemoteBytes}");
-            csv.Append(withLinkBytes ? $",{row.LinkBytes}\r\n" : "\r\n");
+            csv.Append(withLinkBytes ? $",{row.LinkBytes}" : "").Append(withZoneBytes ? $",{row.ZoneBytes}" : "").Append("\r\n");
         }
 
         return csv.ToString();
@@ -46,4 +49,7 @@ public sealed record UsageRow(
 {
     /// <summary>The bytes that were sent to other regions for the tenant's mirrors and forwarded requests, after compression.</summary>
     public long LinkBytes { get; init; }
+
+    /// <summary>The bytes that the tenant's clients have caused between the zones of a region, with replication.</summary>
+    public long ZoneBytes { get; init; }
 }

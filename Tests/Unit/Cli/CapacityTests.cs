@@ -22,6 +22,20 @@ public sealed class CapacityTests
         Assert.Equal(tiered, ValueOf(CapacityPlanner.Plan(input with { LocalRetentionSeconds = 7200 }), "brokers at least"));
     }
 
+    /// <summary>Calculated by hand, in GB for each GB that is written in a region and read by three groups.</summary>
+    [Theory]
+    [InlineData(1, 3, 1, 0)]
+    [InlineData(3, 3, 1, 2.67)]
+    [InlineData(3, 2, 1, 2.67)]
+    [InlineData(4, 3, 1, 3.5)]
+    [InlineData(2, 3, 1, 1.83)]
+    [InlineData(3, 3, 2, 6)]
+    public void Bytes_between_zones_are_calculated(int zones, int replicas, int regions, double expected)
+    {
+        var plan = CapacityPlanner.Plan(new() { Rate = regions * 1e6, Groups = 3, Zones = zones, Replicas = replicas, Regions = regions });
+        Assert.Equal(expected, plan.BytesPerSecondBetweenZones / 1e9, precision: 2);
+    }
+
     [Fact]
     public async Task The_arithmetic_is_printed_line_by_line()
     {

@@ -103,7 +103,31 @@ public sealed class InitCommandTests : IDisposable
         Assert.Equal("us-east-1", machines["us"].Access!.Tokens!.AwsRegion);
     }
 
+    [Fact]
+    public async Task Machines_get_their_zones_and_the_networks_of_their_own_region()
+    {
+        const string Zones = "--zone A=a,b,10.1.0.0/16 --zone null=c,FD00::/8 --zone 1=d,10.1.0.0/16 --zone far=10.2.0.0/16";
+        var made = await InitAsync($"--region eu=a,b,c --region us=d --region ap=e {Zones}".Split(' '));
+        Assert.True(made.Code == 0, made.Errors);
+        Assert.Contains("eu may not survive the loss of A", made.Errors, StringComparison.Ordinal);
+        string[] clients = ["10.1.0.1", "fd00::1", "10.2.0.1"];
+        Assert.Equal(
+            ["ap   ,,", "eu A A A,null,far", "eu-2 A A A,null,far", "eu-3 null null A,null,far", "us 1 1 1,,far"],
+            from machine in Directory.GetDirectories(Folder).Order(StringComparer.Ordinal).Select(Check)
+            let region = machine.Regions[0]
+            let found = clients.Select(client => region.Gateways[0].ClientZones.Find(IPAddress.Parse(client)))
+            select $"{machine.Node} {region.Zone} {region.Brokers[0].Rack} {string.Join(',', found)}");
+    }
+
     [Theory]
+    [InlineData("--region eu=a --zone x", "write the zone's name")]
+    [InlineData("--region eu=a --zone x\"=a", "is not a zone's name")]
+    [InlineData("--region eu=a --zone x=b", "neither a host")]
+    [InlineData("--region eu=a --zone x=a --zone y=a", "a is already in zone x")]
+    [InlineData("--region eu=a,b,c --zone x=a,b", "c is in no zone")]
+    [InlineData("--region eu=a --zone x=10.0.0.0/8", "a is in no zone")]
+    [InlineData("--region eu=a --zone x=a,10.0.0.1/8", "is not a network")]
+    [InlineData("--region eu=a --zone x=a,10.0.0.0/8 --zone y=10.0.0.0/8", "already in zone x")]
     [InlineData("--region eu=a --kafka k", "name its brokers")]
     [InlineData("--region eu=a --kafka us=k:1", "write REGION=")]
     [InlineData("--region eu=a --kafka eu=k:1 --kafka eu=k:2", "at most once")]

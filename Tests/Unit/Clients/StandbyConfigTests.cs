@@ -33,6 +33,8 @@ public sealed class StandbyConfigTests
         Assert.All(parts, part => Assert.Contains(part, text, StringComparison.Ordinal));
         Assert.All(parts, part => Assert.DoesNotContain(part, ClientConfigs.Write(kind, Plain, "eu:1", ""), StringComparison.Ordinal));
         Assert.Equal(text, ClientConfigs.Write(kind, credential, "us:1", "ca.pem"));
+        var zoned = ClientConfigs.Write(kind, credential, "eu:1", "ca.pem", "az1").Split('\n');
+        Assert.Matches("[=,]zone=az1($|[,\"'])", Assert.Single(zoned.Except(text.Split('\n'))));
         Assert.Equal(ClientConfigs.Write(kind, Plain, "ap:1", "ca.pem"), ClientConfigs.Write(kind, credential, "ap:1", "ca.pem"));
     }
 

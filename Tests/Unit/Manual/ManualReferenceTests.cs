@@ -28,7 +28,8 @@ public sealed partial class ManualReferenceTests : IDisposable
     ];
 
     /// <summary>Settings that take a map or a list of maps, and so have no single variable.</summary>
-    private static readonly string[] Collections = ["control-nodes", "broker.properties", "LISTENER.certificates", "LISTENER.tenant-hosts"];
+    private static readonly string[] Collections =
+        ["control-nodes", "broker.properties", "gateway.client-zones", "LISTENER.certificates", "LISTENER.tenant-hosts"];
 
     private readonly string _folder = Directory.CreateTempSubdirectory("reference-").FullName;
 

@@ -10,6 +10,16 @@ namespace Tests.Unit.Measurements;
 public sealed class TrafficMeterTests
 {
     [Fact]
+    public void Bytes_between_zones_are_reported_once()
+    {
+        var meter = new Federation.Gateway.TrafficMeter();
+        meter.CountBetweenZones("acme", 3);
+        meter.CountBetweenZones("acme", 4);
+        Assert.Equal(KeyValuePair.Create("acme", 7L), Assert.Single(meter.Take().BetweenZones));
+        Assert.Empty(meter.Take().BetweenZones);
+    }
+
+    [Fact]
     public async Task Only_batches_that_the_broker_has_accepted_are_counted_and_each_once()
     {
         var builder = new RecordBatchBuilder();

@@ -155,13 +155,16 @@ public sealed class UsageTests : IDisposable
     private static FakeRegion PeerOf(UsageFolder folder, string region = "us") => new(region) { Measure = call => UsageCopies.Answer(folder, call)! };
 
     [Fact]
-    public void The_bytes_between_regions_are_added_up_and_have_a_checksum()
+    public void The_bytes_between_regions_and_zones_are_added_up_and_have_a_checksum()
     {
-        var (counter, sent) = (new UsageCounter(new("eu"), Guid.NewGuid()), TenantUsage.None with { LinkBytes = 35 });
+        var (counter, sent) = (new UsageCounter(new("eu"), Guid.NewGuid()), TenantUsage.None with { LinkBytes = 35, ZoneBytes = 4 });
         var sheet = counter.Add([("acme", sent), ("acme", sent)], wallMs: 0)!;
         var text = System.Text.Encoding.UTF8.GetString(UsageFile.Write(sheet));
         UsageSheet Read(string file) => UsageFile.Read(new MemoryStream(System.Text.Encoding.UTF8.GetBytes(file)), new(sheet.Id, 1));
         Assert.Equal(70, Read(text).Tenants["acme"].LinkBytes);
+        Assert.Equal(8, Read(text).Tenants["acme"].ZoneBytes);
+        Assert.Equal(0, Read(text.Replace("\"zone", "\"unknown", StringComparison.Ordinal)).Tenants["acme"].ZoneBytes);
+        Assert.Throws<InvalidDataException>(() => Read(text.Replace("\"zoneBytes\":8", "\"zoneBytes\":9", StringComparison.Ordinal)));
         Assert.Throws<InvalidDataException>(() => Read(text.Replace("\"linkBytes\":70", "\"linkBytes\":71", StringComparison.Ordinal)));
     }
 

@@ -33,6 +33,17 @@ public sealed class HelmChartTests : IDisposable
         Assert.Empty(release.OfKind("Secret").Concat(release.OfKind("Certificate")).Concat(release.OfKind("ServiceMonitor")));
     }
 
+    [Theory]
+    [InlineData("config: {gateway: {client-zones: {az1: [10.0.1.0/24]}}}", "az2", "az2", "az1")]
+    [InlineData("config: {kafka: {bootstrap: ['k:1']}}", "az2", null, null)]
+    [InlineData("env: [{name: FED_BROKER_RACK, value: r}]", null, "r", null)]
+    public async Task A_pod_has_the_zone_of_its_node_unless_a_rack_is_set(string values, string? zone, string? rack, string? ofClient)
+    {
+        var region = (await (await HelmRelease.RenderAsync(values)).CheckAsync(2, _folder)).Regions[0];
+        Assert.Equal((zone, rack), (region.Zone, region.Brokers.SingleOrDefault()?.Rack));
+        Assert.Equal(ofClient, region.Gateways[0].ClientZones.Find(IPAddress.Parse("10.0.1.7")));
+    }
+
     [Fact]
     public async Task The_example_of_Apache_Kafka_runs_no_broker()
     {

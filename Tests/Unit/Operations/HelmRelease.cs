@@ -74,7 +74,7 @@ internal sealed class HelmRelease(IReadOnlyList<YamlNode> resources, string note
         return options!;
     }
 
-    /// <summary>The variables as Kubernetes sets them. The value of each secret is the name of its key.</summary>
+    /// <summary>The variables as Kubernetes sets them. The value of each secret is the name of its key. Pod 3 has no zone.</summary>
     private static Dictionary<string, string> VariablesOf(YamlNode container, string name, int ordinal)
     {
         var variables = new Dictionary<string, string>();
@@ -89,6 +89,7 @@ internal sealed class HelmRelease(IReadOnlyList<YamlNode> resources, string note
                 {
                     "metadata.name" => $"{name}-{ordinal}",
                     "metadata.labels['apps.kubernetes.io/pod-index']" => $"{ordinal}",
+                    "metadata.labels['topology.kubernetes.io/zone']" => ordinal == 3 ? "" : $"az{ordinal}",
                     _ => "",
                 },
             };

@@ -25,6 +25,8 @@ image:
 
 # Settings of docs/reference/settings.md, which are merged into the pods' configuration. A change restarts the pods one after another.
 # With `kafka: {bootstrap: ["kafka-1:9093"]}`, the region uses Apache Kafka, and its pods run no broker.
+# With `gateway: {client-zones: {ZONE: [10.0.1.0/24]}}`, clients in these networks are served in their zone. Use the names in the nodes'
+# label topology.kubernetes.io/zone.
 config: {}
 
 # Secret settings, by the names of their variables: {FED_EVENTS_RABBITMQ: {name: SECRET, key: KEY}}

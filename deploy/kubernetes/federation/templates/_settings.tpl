@@ -77,9 +77,12 @@ gateway:
 - {name: FED_GATEWAY_NUMBER, value: "$(POD_INDEX)"}
 - {name: FED_LINK_LISTENERS_LINK_ADVERTISE, value: {{ quote $peer }}}
 - {name: FED_GATEWAY_LISTENERS_INTERNAL_ADVERTISE_INSIDE, value: {{ quote $peer }}}
-{{- if not (or .Values.config.kafka (dig "broker" "rack" "" .Values.config)) }}
+{{- $variables := keys .Values.secretVariables }}
+{{- range .Values.env }}{{ $variables = append $variables .name }}{{ end }}
+{{- /* A process does not start with a rack that differs from its zone. */}}
+{{- if not (or (dig "broker" "rack" "" .Values.config) (has "FED_BROKER_RACK" $variables) (has "FED_ZONE" $variables)) }}
 {{- /* Only some clusters copy the zone from the node to the pod. Otherwise the variable is empty, and counts as not set. */}}
-- {name: FED_BROKER_RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
+- {name: FED_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
 {{- end }}
 {{- with .Values.external }}
 {{- if eq .type "NodePort" }}

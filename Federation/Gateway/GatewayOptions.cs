@@ -1,6 +1,7 @@
 using System.Net;
 using Federation.Clusters;
 using Federation.Core.Homes;
+using Federation.Core.Routing;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Quotas;
 using Federation.Gateway.Upstream;
@@ -23,8 +24,14 @@ public sealed record GatewayOptions
     /// <summary>The default of <see cref="MaxConnectionRate"/>: no limit.</summary>
     public const int DefaultMaxConnectionRate = int.MaxValue;
 
-    /// <summary>The region. Clients see it as the rack of the virtual broker.</summary>
+    /// <summary>The region. Clients see it as the rack of the virtual broker, unless the gateway has a zone.</summary>
     public required RegionId Region { get; init; }
+
+    /// <summary>The gateway's availability zone, as brokers have it for their rack; null for none.</summary>
+    internal string? Zone { get; init; }
+
+    /// <summary>The zones of clients by their addresses.</summary>
+    internal ZoneTable ClientZones { get; init; } = ZoneTable.Empty;
 
     /// <summary>The region's permanent number in the federation. It is a part of the producer ids that clients get, so that ids of different regions differ.</summary>
     public int RegionSlot { get; init; }

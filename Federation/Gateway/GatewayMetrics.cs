@@ -14,6 +14,7 @@ internal sealed class GatewayMetrics
     private readonly long[] _requests = new long[128];
     private readonly ConcurrentDictionary<string, TenantMetrics> _tenants = new(StringComparer.Ordinal);
     private readonly TenantMetrics _otherTenants = new();
+    private readonly long[,] _recordBytes = new long[2, 2];
     private long _signIns;
     private long _failedSignIns;
     private long _overQuota;
@@ -42,6 +43,10 @@ internal sealed class GatewayMetrics
     }
 
     public void Answered(int bytes) => Interlocked.Add(ref _answeredBytes, bytes);
+
+    /// <summary>Records have passed between the gateway and a broker of its region.</summary>
+    public void Records(bool isProduced, bool isInMemory, long bytes) =>
+        Interlocked.Add(ref _recordBytes[isProduced ? 0 : 1, isInMemory ? 0 : 1], bytes);
 
     /// <summary>A connection was closed because of an invalid request.</summary>
     public void BadRequest() => Interlocked.Increment(ref _badRequests);
@@ -85,6 +90,13 @@ internal sealed class GatewayMetrics
         metrics.Write("federation_gateway_upstream_connects_total", "counter", "Connections made to brokers.", Interlocked.Read(ref _upstreamConnects));
         metrics.Write("federation_gateway_upstream_connect_failures_total", "counter", "Connections to brokers that failed.", Interlocked.Read(ref _upstreamConnectFailures));
         ProduceTimes.Write(metrics, "federation_gateway_produce_seconds", "Time from a produce request to its answer, for topics whose home is this region.");
+
+        metrics.Begin("federation_gateway_broker_record_bytes_total", "counter", "Bytes of records to and from the region's brokers.");
+        foreach (var (row, direction) in ((string[])["produce", "fetch"]).Index())
+        {
+            metrics.Sample(Interlocked.Read(ref _recordBytes[row, 0]), ("direction", direction), ("path", "memory"));
+            metrics.Sample(Interlocked.Read(ref _recordBytes[row, 1]), ("direction", direction), ("path", "socket"));
+        }
 
         metrics.Begin("federation_gateway_requests_total", "counter", "Requests from clients.");
         foreach (var (key, _) in ServedApis.All)

@@ -30,6 +30,9 @@ public sealed record GatewayOptions
     /// <summary>The gateway's availability zone, as brokers have it for their rack; null for none.</summary>
     internal string? Zone { get; init; }
 
+    /// <inheritdoc cref="VirtualBroker.Broker"/>
+    internal DnsEndPoint? OwnBroker { get; init; }
+
     /// <summary>The zones of clients by their addresses.</summary>
     internal ZoneTable ClientZones { get; init; } = ZoneTable.Empty;
 

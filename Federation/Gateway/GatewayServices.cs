@@ -84,7 +84,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
         var secret = account.SecretOf(options.Secret);
         var view = new TenantView(
             NamesIn(options.Region, tenant), clusterId ?? TenantView.ClusterIdOf(secret.Span, tenant),
-            options.NodeId, host, port, options.Region);
+            options.NodeId, host, port, options.Region) { Zone = options.Zone };
         var topicIds = _topicIds.GetOrAdd((tenant.Name, account.Incarnation), _ => new TopicIdTable(new TopicIdCipher(secret.Span, tenant)));
         return new Tenant(view, topicIds, options.IsFederated, options.HomeOfCopy, this, listener)
         {

@@ -86,7 +86,8 @@ internal sealed class Tenant(
         }
     }
 
-    private VirtualBroker Own => new(view.NodeId, view.Host, view.Port);
+    /// <summary>This gateway.</summary>
+    public VirtualBroker Own => new(view.NodeId, view.Host, view.Port) { Zone = view.Zone, Broker = services.Options.OwnBroker };
 
     /// <summary>The gateways of a standby region that clients should learn. See <see cref="Steering.RegionGateways.IsListed"/>.</summary>
     public IEnumerable<VirtualBroker> StandbysIn(string region, bool wasLeft) => region == services.Options.Region.Name
@@ -121,7 +122,10 @@ internal sealed class Tenant(
 
     private IEnumerable<VirtualBroker> AtListener(IEnumerable<GatewayPeer> peers) => peers
         .Where(peer => peer.Listeners.ContainsKey(listener))
-        .Select(peer => new VirtualBroker(peer.NodeId, peer.Listeners[listener].Host, peer.Listeners[listener].Port));
+        .Select(peer => new VirtualBroker(peer.NodeId, peer.Listeners[listener].Host, peer.Listeners[listener].Port)
+        {
+            Zone = peer.Zone, Broker = peer.Broker,
+        });
 
     private sealed record Gateways(ServingGateways Serving, VirtualBrokers Brokers);
 }

@@ -120,7 +120,8 @@ internal sealed class TrafficMeter
         }
     }));
 
-    private static HashSet<(string Topic, Guid TopicId, int Partition)>? RefusedIn(ProduceResponse response)
+    /// <summary>The partitions with an error; null if there are none.</summary>
+    public static HashSet<(string Topic, Guid TopicId, int Partition)>? RefusedIn(ProduceResponse response)
     {
         HashSet<(string, Guid, int)>? refused = null;
         foreach (var topic in response.Responses)

@@ -88,7 +88,9 @@ public sealed class FrameClient : IAsyncDisposable
         {
             var opened = new ClientConnection(loop, options.MaxResponseFrameBytes, options.InlineContinuations) { MaxFileHold = options.MaxFileHold };
             Func<StreamSocket, TlsSocket>? secure = options.Access?.Tls is { } tls ? socket => TlsSocket.OfClient(socket, tls, host) : null;
-            var connecting = new Connecting(loop, new IPEndPoint(address, port), opened.Open, secure) { Host = host };
+            var remote = new IPEndPoint(address, port);
+            var identity = await InnerClients.CheckAsync(options.Access?.Tls, host, remote).WaitAsync(end).ConfigureAwait(false);
+            var connecting = new Connecting(loop, remote, opened.Open, secure) { Host = host, Identity = identity };
             await connecting.RunAsync(end).ConfigureAwait(false);
             return (opened, connecting.LocalPort);
         }

@@ -193,7 +193,7 @@ public sealed class FrameServer : IAsyncDisposable
     /// Accepts a client of this process on the client's loop, and returns the client's end. Null if that is not possible. The client then uses a socket, so refusals are
     /// the same as for other clients.
     /// </summary>
-    internal MemorySocket? TryAdmitInMemory(EventLoop loop, IPAddress client)
+    internal MemorySocket? TryAdmitInMemory(EventLoop loop, IPAddress client, TlsIdentity? identity)
     {
         try
         {
@@ -204,6 +204,12 @@ public sealed class FrameServer : IAsyncDisposable
 
             var (clientEnd, serverEnd) = MemorySocket.CreatePair(loop);
             var connection = new ServerConnection(this, loop, new(new(client, 0), Interlocked.Increment(ref _lastConnectionId)), _options);
+            if (identity is not null)
+            {
+                connection.Handler.OnServerName(identity.ServerName);
+                connection.Handler.OnEncrypted(identity.Client);
+            }
+
             return TryOpen(connection, () => connection.Open(serverEnd)) ? clientEnd : null;
         }
         catch (Exception e)

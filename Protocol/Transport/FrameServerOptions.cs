@@ -26,7 +26,7 @@ public sealed record FrameServerOptions
 
     /// <summary>
     /// Whether a <see cref="FrameClient"/> in this process gets a connection in memory instead of a socket. Both ends work as with a socket, but
-    /// <see cref="NewConnections"/> does not apply. A server with <see cref="Tls"/> or <see cref="Proxy"/> always uses sockets.
+    /// <see cref="NewConnections"/> does not apply. A server with <see cref="Proxy"/> always uses sockets.
     /// </summary>
     public bool AcceptsInMemory { get; init; }
 

@@ -52,6 +52,9 @@ public sealed partial class TlsClient
         return new(own, new(trusted, authority is null ? null : "the cluster's CA certificates"), (true, authority, certificate, key));
     }
 
+    /// <summary>Other objects whenever a file has changed.</summary>
+    internal object?[] Contents => [_own?.Newest, _authorities.Newest];
+
     public override bool Equals(object? obj) => obj is TlsClient other && _source == other._source;
 
     public override int GetHashCode() => _source.GetHashCode();

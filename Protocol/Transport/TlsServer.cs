@@ -53,6 +53,9 @@ public sealed partial class TlsServer
         }
     }
 
+    /// <inheritdoc cref="TlsClient.Contents"/>
+    internal object?[] Contents => [_clientCa?.Trusted, .. _certificates.Select(static files => files.Newest)];
+
     /// <summary>Chooses the options for a client. For servers outside this library, such as Kestrel.</summary>
     public ValueTask<SslServerAuthenticationOptions> SelectAsync(SslStream stream, SslClientHelloInfo hello, CancellationToken cancel) => Select(stream, hello, null, cancel);
 

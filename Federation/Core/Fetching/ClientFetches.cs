@@ -1,4 +1,5 @@
 using Federation.Core.Routing;
+using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -34,6 +35,9 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
     /// <summary>How many partitions keep their watermarks after the client has stopped fetching them.</summary>
     private const int MaxFormerPartitions = 1000;
 
+    /// <summary>So often, all partitions that are read from followers are checked.</summary>
+    private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(1);
+
     private readonly Dictionary<PartitionKey, FetchedPartition> _partitions = [];
     private readonly List<BrokerFetches> _brokers = [];
     private readonly List<FetchedPartition> _listed = [];
@@ -42,6 +46,11 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
     private readonly List<FetchedPartition> _unrouted = [];
     private int _wanted;
     private int _nextEpoch;
+    private FetchZones _zones;
+    private Instant _reviewed;
+
+    /// <summary>Whether the last routing has sent the client to another gateway for a partition. Then the response must not wait.</summary>
+    internal bool HasRedirects { get; private set; }
 
     /// <summary>The id of the client's session; 0 if it has none.</summary>
     public int SessionId { get; private set; }
@@ -106,8 +115,18 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
 
     /// <summary>Gives each partition to its leader. Returns the brokers that are not among <see cref="Brokers"/> any more.</summary>
     /// <param name="any">The broker for partitions without a known leader. It answers as Kafka answers a client with old metadata.</param>
-    public IReadOnlyList<BrokerFetches> Route(RouteTable routes, BrokerAddress any)
+    public IReadOnlyList<BrokerFetches> Route(RouteTable routes, BrokerAddress any) => Route(routes, any, zones: default);
+
+    /// <summary>The same, but partitions are read in the client's zone where that is possible.</summary>
+    internal IReadOnlyList<BrokerFetches> Route(RouteTable routes, BrokerAddress any, FetchZones zones)
     {
+        _zones = zones;
+        if (zones.Zone is not null && zones.Now - _reviewed >= ReviewInterval)
+        {
+            _reviewed = zones.Now;
+            Review(routes);
+        }
+
         foreach (var broker in _brokers)
         {
             if (!routes.Brokers.TryGetValue(broker.Address.NodeId, out var present) || present != broker.Address)
@@ -118,15 +137,15 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
 
         foreach (var partition in _unrouted)
         {
-            if (partition.Wanted is not null)
+            if (partition is { Wanted: not null, News: null })
             {
-                var (name, id, index) = partition.Key;
-                var isKnown = id == Guid.Empty ? routes.TryLeader(name, index, out var leader) : routes.TryLeader(id, index, out leader);
-                BrokerAt(isKnown ? routes.Brokers[leader] : any).Put(partition);
+                Place(partition, routes, any);
             }
         }
 
-        _unrouted.Clear();
+        // A client that does not follow a redirect need not name the partition again.
+        _unrouted.RemoveAll(static partition => partition.News is null);
+        HasRedirects = _unrouted.Count > 0;
 
         // Consumers leave partitions out while they have records of them to process. So the session with a broker stays, even if it is empty.
         List<BrokerFetches>? ended = null;
@@ -205,6 +224,32 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
         return topics;
     }
 
+    /// <summary>An incremental fetch does not name a partition whose follower has stopped getting records.</summary>
+    private void Review(RouteTable routes) => _unrouted.AddRange(
+        _partitions.Values.Where(p => p is { IsAtFollower: true, Broker: { } broker } && FollowerOf(p, routes) != broker.Address.NodeId));
+
+    private int FollowerOf(FetchedPartition partition, RouteTable routes) =>
+        partition.Choice?.FollowerOf(routes.Find(partition.Key.Topic, partition.Key.TopicId, partition.Key.Index), routes, _zones) ?? -1;
+
+    private void Place(FetchedPartition partition, RouteTable routes, BrokerAddress any)
+    {
+        var (name, id, index) = partition.Key;
+        partition.Choice ??= _zones is { Zone: null, NearerGateway: null } ? null : new(_zones.Now);
+        if (partition.Choice?.Redirect(partition.Key, _zones) is { } gateway)
+        {
+            partition.Broker?.Remove(partition);
+            var answer = new TopicAnswer.PartitionData { PartitionIndex = index, HighWatermark = -1, Records = WireRecords.Empty };
+            answer.PreferredReadReplica = gateway;
+            Tell(partition, answer);
+            return;
+        }
+
+        var follower = FollowerOf(partition, routes);
+        var isKnown = id == Guid.Empty ? routes.TryLeader(name, index, out var leader) : routes.TryLeader(id, index, out leader);
+        partition.IsAtFollower = isKnown && follower >= 0;
+        BrokerAt(isKnown ? routes.Brokers[partition.IsAtFollower ? follower : leader] : any).Put(partition);
+    }
+
     private void Want(PartitionKey key, FetchRequest.FetchTopic.FetchPartition asked, bool isListed)
     {
         if (!_partitions.TryGetValue(key, out var partition))
@@ -261,6 +306,8 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
     /// <summary>Returns whether the client must not wait longer.</summary>
     private bool Take(FetchedPartition partition, TopicAnswer.PartitionData said)
     {
+        // A broker's choice would name a real broker.
+        said.PreferredReadReplica = -1;
         if (said.ErrorCode == 0 && partition.NoteWatermarks(said))
         {
             List(partition);
@@ -275,6 +322,8 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
         Tell(partition, said);
         if (hasRecords)
         {
+            partition.Choice?.OnRecords(_zones.Now);
+
             // If the broker has no room for a session, the gateway's order decides which partitions get their turn.
             partition.Broker.Put(partition);
         }
@@ -284,6 +333,14 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
 
     private void Tell(FetchedPartition partition, TopicAnswer.PartitionData news)
     {
+        // Only the leader knows whether an offset is out of range, or the log was truncated. The client's next fetch asks it.
+        if (partition.IsAtFollower && (news.ErrorCode != 0 || news.DivergingEpoch.Epoch >= 0))
+        {
+            partition.Choice!.OnFollowerFailed(_zones.Now);
+            _unrouted.Add(partition);
+            return;
+        }
+
         partition.News = news;
         List(partition);
         if (news.ErrorCode != 0)

@@ -44,6 +44,12 @@ internal sealed class FetchedPartition
 
     public BrokerFetches? Broker { get; set; }
 
+    /// <summary>Whether <see cref="Broker"/> was chosen as a follower in the client's zone.</summary>
+    public bool IsAtFollower { get; set; }
+
+    /// <summary>Null while zones have not affected it.</summary>
+    public ZoneChoice? Choice { get; set; }
+
     /// <summary>Whether a request to <see cref="Broker"/> has named it, so that the broker's session may have it.</summary>
     public bool IsSent { get; set; }
 

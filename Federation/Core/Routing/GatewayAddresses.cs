@@ -18,12 +18,22 @@ public sealed record GatewayAddresses(int Number, string Check, ImmutableSortedD
     private const string NumberKey = "gateway";
     private const string CheckKey = "gateway-check";
     private const string ListenerPrefix = "gateway/";
+    private const string ZoneKey = "gateway-zone";
+    private const string BrokerKey = "gateway-broker";
+
+    /// <inheritdoc cref="VirtualBroker.Zone"/>
+    internal string? Zone { get; init; }
+
+    /// <inheritdoc cref="VirtualBroker.Broker"/>
+    internal string? Broker { get; init; }
 
     /// <summary>The entries for the announcement of the process.</summary>
     public IEnumerable<KeyValuePair<string, string>> Entries =>
     [
         new(NumberKey, Number.ToString(CultureInfo.InvariantCulture)),
         new(CheckKey, Check),
+        .. Optional(ZoneKey, Zone),
+        .. Optional(BrokerKey, Broker),
         .. Listeners.Select(static listener => new KeyValuePair<string, string>(ListenerPrefix + listener.Key, listener.Value)),
     ];
 
@@ -35,10 +45,15 @@ public sealed record GatewayAddresses(int Number, string Check, ImmutableSortedD
     public static IEnumerable<string> NodesOf(FederationImage image, RegionId region) =>
         image.Nodes.Values.Where(node => node.Region == region && Read(node) is not null).Select(static node => node.Name);
 
+    private static KeyValuePair<string, string>[] Optional(string key, string? value) => value is null ? [] : [new(key, value)];
+
     private static GatewayAddresses? Read(RegionNode node) =>
         int.TryParse(node.Addresses.GetValueOrDefault(NumberKey), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
         && node.Addresses.GetValueOrDefault(CheckKey) is { } check
             ? new(number, check, node.Addresses.Where(static entry => entry.Key.StartsWith(ListenerPrefix, StringComparison.Ordinal))
                 .ToImmutableSortedDictionary(static entry => entry.Key[ListenerPrefix.Length..], static entry => entry.Value, StringComparer.Ordinal))
+            {
+                Zone = node.Addresses.GetValueOrDefault(ZoneKey), Broker = node.Addresses.GetValueOrDefault(BrokerKey),
+            }
             : null;
 }

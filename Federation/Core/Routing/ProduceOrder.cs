@@ -44,6 +44,9 @@ public sealed class ProduceOrder
     /// <summary>Whether a topic, by its name or id, may have some of a producer's batches without their sequences, because they were copied to Apache Kafka.</summary>
     public Func<string, Guid, bool> IsRebuilt { get; init; } = static (_, _) => false;
 
+    /// <summary>Whether the client may have earlier batches of a partition in flight through another gateway.</summary>
+    internal Func<bool> HasOtherGateways { get; init; } = static () => false;
+
     internal PlantedBug Bug { get; init; }
 
     /// <summary>Notes that a request has arrived. Call this in the order of the connection.</summary>
@@ -171,6 +174,12 @@ public sealed class ProduceOrder
             {
                 UseNextAlias(batch);
             }
+        }
+
+        // The Java client changes gateways without waiting for its answers. It repeats a batch only after all earlier ones have theirs.
+        if (answer.ErrorCode == (short)ErrorCode.OutOfOrderSequenceNumber && !batch.IsRepeated && HasOtherGateways())
+        {
+            (answer.ErrorCode, answer.ErrorMessage) = ((short)ErrorCode.NotLeaderOrFollower, Reason);
         }
 
         if (IsRetried((ErrorCode)answer.ErrorCode))

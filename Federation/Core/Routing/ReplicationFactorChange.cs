@@ -17,7 +17,8 @@ internal sealed class ReplicationFactorChange(
     List<Partition> partitions,
     IEnumerable<Ongoing> ongoing,
     List<MetadataResponse.MetadataResponseBroker> brokers,
-    VirtualBrokers gateways)
+    VirtualBrokers gateways,
+    PartitionGateways shown)
 {
     private readonly ILookup<int, Partition> _partitions = partitions.ToLookup(static p => p.PartitionIndex);
     private readonly ILookup<int, Ongoing> _ongoing = ongoing.ToLookup(static p => p.PartitionIndex);
@@ -58,7 +59,8 @@ internal sealed class ReplicationFactorChange(
             return (ErrorCode.PolicyViolation, "The topic is federated. An operator can remove replicas with `fed topic reassign`.");
         }
 
-        var isMove = running is null && wanted?.Count == present && !wanted.SequenceEqual(gateways.ReplicasOf(name, index, present));
+        var route = new PartitionRoute(partition.LeaderId, [.. partition.ReplicaNodes]);
+        var isMove = running is null && wanted?.Count == present && !wanted.SequenceEqual(shown.ReplicasOf(name, index, route, present));
         return isMove
             ? (ErrorCode.InvalidReplicaAssignment, "Clients can change only the number of replicas. An operator can move replicas.")
             : null;

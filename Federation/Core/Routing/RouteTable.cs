@@ -20,6 +20,7 @@ public sealed record RouteTable
 
     private ImmutableDictionary<string, TopicRoute> _topics = ImmutableDictionary.Create<string, TopicRoute>(StringComparer.Ordinal);
     private ImmutableDictionary<Guid, TopicRoute> _byId = ImmutableDictionary<Guid, TopicRoute>.Empty;
+    private ImmutableDictionary<int, string> _racks = ImmutableDictionary<int, string>.Empty;
 
     /// <summary>The brokers, by id.</summary>
     public ImmutableSortedDictionary<int, BrokerAddress> Brokers { get; private init; } = ImmutableSortedDictionary<int, BrokerAddress>.Empty;
@@ -50,7 +51,7 @@ public sealed record RouteTable
             return this;
         }
 
-        return new RouteTable { Brokers = Brokers, ControllerId = ControllerId, _topics = _topics.Remove(known.Name), _byId = _byId.Remove(known.TopicId) };
+        return this with { _topics = _topics.Remove(known.Name), _byId = _byId.Remove(known.TopicId) };
     }
 
     /// <summary>The table after a Metadata answer, with the cluster's own names. Topics that the answer does not speak of stay as they are.</summary>
@@ -71,9 +72,14 @@ public sealed record RouteTable
 
         // Version 0 does not say who the controller is.
         var controllerId = answer.ControllerId < 0 ? ControllerId : answer.ControllerId;
+
+        // Nor does it have racks.
+        var racks = _racks.SetItems(
+            answer.Brokers.Where(static b => b.Rack is not null).Select(static b => KeyValuePair.Create(b.NodeId, b.Rack!)));
+        var table = new RouteTable { Brokers = brokers, ControllerId = controllerId, _racks = racks };
         if (brokers.Count == 1)
         {
-            return brokers == Brokers && controllerId == ControllerId ? this : new RouteTable { Brokers = brokers, ControllerId = controllerId };
+            return brokers == Brokers && controllerId == ControllerId && racks == _racks ? this : table;
         }
 
         var topics = _topics;
@@ -91,7 +97,41 @@ public sealed record RouteTable
             Merge(topic, topicsBuilder, idsBuilder);
         }
 
-        return new RouteTable { Brokers = brokers, ControllerId = controllerId, _topics = topicsBuilder.ToImmutable(), _byId = idsBuilder.ToImmutable() };
+        return table with { _topics = topicsBuilder.ToImmutable(), _byId = idsBuilder.ToImmutable() };
+    }
+
+    /// <summary>The brokers of a partition. Finds the topic as <see cref="Knows"/> does.</summary>
+    internal PartitionRoute Find(string topic, Guid topicId, int partition)
+    {
+        if (IsSingle)
+        {
+            return new(Brokers.Keys.First(), []);
+        }
+
+        var known = topicId == Guid.Empty ? _topics.GetValueOrDefault(topic) : _byId.GetValueOrDefault(topicId);
+        return known?.At(partition) ?? PartitionRoute.Unknown;
+    }
+
+    internal string? NameOf(Guid topicId) => _byId.GetValueOrDefault(topicId)?.Name;
+
+    /// <summary>The rack of a running broker; else null.</summary>
+    internal string? ZoneOf(int nodeId) => Brokers.ContainsKey(nodeId) ? _racks.GetValueOrDefault(nodeId) : null;
+
+    /// <summary>The leader if it runs in a zone, else the replica with the lowest id that does, else -1.</summary>
+    internal int FindIn(string zone, int leader, int[] replicas)
+    {
+        if (ZoneOf(leader) == zone)
+        {
+            return leader;
+        }
+
+        var found = -1;
+        foreach (var replica in replicas)
+        {
+            found = ZoneOf(replica) == zone && (found < 0 || replica < found) ? replica : found;
+        }
+
+        return found;
     }
 
     private static void Merge(
@@ -122,8 +162,9 @@ public sealed record RouteTable
             Forget(known, topics, ids);
         }
 
-        var partitions = new (int Leader, int Epoch)[topic.Partitions.Max(p => p.PartitionIndex) is var last && last < Limits.MaxObjectsPerFrame ? last + 1 : 0];
-        Array.Fill(partitions, (-1, -1));
+        var last = topic.Partitions.Max(static p => p.PartitionIndex);
+        var partitions = new PartitionRoute[last < Limits.MaxObjectsPerFrame ? last + 1 : 0];
+        Array.Fill(partitions, PartitionRoute.Unknown);
         foreach (var partition in topic.Partitions)
         {
             if ((uint)partition.PartitionIndex >= (uint)partitions.Length)
@@ -132,9 +173,10 @@ public sealed record RouteTable
             }
 
             // Brokers learn of a new leader at different times; the higher epoch is the later truth.
-            var newer = (partition.LeaderId, partition.LeaderEpoch);
-            var older = same is not null && partition.PartitionIndex < same.Partitions.Length ? same.Partitions[partition.PartitionIndex] : (Leader: -1, Epoch: -1);
-            partitions[partition.PartitionIndex] = older.Epoch > newer.LeaderEpoch && newer.LeaderEpoch >= 0 ? older : newer;
+            var older = same?.At(partition.PartitionIndex) ?? PartitionRoute.Unknown;
+            var replicas = Reuse(older.Replicas, partition.ReplicaNodes);
+            partitions[partition.PartitionIndex] = older.Epoch > partition.LeaderEpoch && partition.LeaderEpoch >= 0 ? older
+                : new(partition.LeaderId, replicas) { Epoch = partition.LeaderEpoch, InSync = Reuse(replicas, partition.IsrNodes) };
         }
 
         var route = new TopicRoute(topic.Name, id, partitions);
@@ -144,6 +186,9 @@ public sealed record RouteTable
             ids[id] = route;
         }
     }
+
+    /// <summary>Most answers repeat what is known, and most ISRs have all replicas.</summary>
+    private static int[] Reuse(int[] known, List<int> ids) => known.SequenceEqual(ids) ? known : [.. ids];
 
     private static void Forget(TopicRoute? known, ImmutableDictionary<string, TopicRoute>.Builder topics, ImmutableDictionary<Guid, TopicRoute>.Builder ids)
     {
@@ -156,9 +201,12 @@ public sealed record RouteTable
 
     private bool TryLeader(TopicRoute? route, int partition, out int nodeId)
     {
-        nodeId = route is not null && (uint)partition < (uint)route.Partitions.Length ? route.Partitions[partition].Leader : -1;
+        nodeId = route?.At(partition).Leader ?? -1;
         return nodeId >= 0 && Brokers.ContainsKey(nodeId);
     }
 
-    private sealed record TopicRoute(string Name, Guid TopicId, (int Leader, int Epoch)[] Partitions);
+    private sealed record TopicRoute(string Name, Guid TopicId, PartitionRoute[] Partitions)
+    {
+        public PartitionRoute At(int partition) => (uint)partition < Partitions.Length ? Partitions[partition] : PartitionRoute.Unknown;
+    }
 }

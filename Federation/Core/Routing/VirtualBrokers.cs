@@ -1,16 +1,28 @@
 using System.Collections.Immutable;
+using System.Net;
 using Federation.Core.Tenancy;
 using Protocol.Wire.Messages;
 
 namespace Federation.Core.Routing;
 
 /// <summary>A gateway as clients see it: a broker of their cluster.</summary>
-public readonly record struct VirtualBroker(int NodeId, string Host, int Port);
+public readonly record struct VirtualBroker(int NodeId, string Host, int Port)
+{
+    /// <summary>Its availability zone; null for none.</summary>
+    internal string? Zone { get; init; }
+
+    /// <summary>The advertised address of the broker in its process; null if there is none.</summary>
+    internal DnsEndPoint? Broker { get; init; }
+
+    /// <summary>Whether a broker is in its process. A gateway without one is beside the brokers on its host.</summary>
+    internal bool IsBeside(BrokerAddress broker) => Broker is null ? Host == broker.Host
+        : Broker.Port == broker.Port && Broker.Host == broker.Host;
+}
 
 /// <summary>
-/// A region's gateways as the clients of one tenant and listener see them. Rendezvous hashing spreads partitions and groups over them: when a gateway leaves,
-/// only its partitions and groups move. All gateways decide the same without talking to each other. Every gateway serves every request, so a client with old
-/// metadata gets no error. Immutable.
+/// A region's gateways as the clients of one tenant and listener see them. A hash spreads groups over them, and
+/// <see cref="PartitionGateways"/> the partitions: when a gateway leaves, only its own ones move. All gateways decide the same without
+/// talking to each other. Every gateway serves every request, so a client with old metadata gets no error. Immutable.
 /// <para>
 /// Partitions show their real numbers of replicas. If the gateways have too few ids for that, aliases follow them: further broker ids with the address of a gateway.
 /// An alias never leads or coordinates.
@@ -24,9 +36,6 @@ public sealed class VirtualBrokers
     /// <summary>Aliases are listed until there are this many brokers. Admin clients open a connection to each broker.</summary>
     private const int MaxListed = 5;
 
-    private const ulong FirstHash = 0xCBF29CE484222325;
-    private const ulong HashFactor = 0x100000001B3;
-
     private readonly VirtualBroker _own;
     private readonly ImmutableArray<VirtualBroker> _all;
     private readonly ulong _seed;
@@ -38,7 +47,7 @@ public sealed class VirtualBrokers
     public VirtualBrokers(string tenant, VirtualBroker own, IEnumerable<VirtualBroker> others, bool isLeaving = false)
     {
         _own = own;
-        _seed = Hash(FirstHash, tenant);
+        _seed = GatewayHash.Of(tenant);
         ImmutableArray<VirtualBroker> rest = [.. others.Where(other => other.NodeId != own.NodeId).DistinctBy(static other => other.NodeId)];
         _all = [.. (isLeaving && rest.Length > 0 ? rest : rest.Add(own)).OrderBy(static broker => broker.NodeId)];
     }
@@ -63,22 +72,31 @@ public sealed class VirtualBrokers
     public int CountOwnAliases(int brokers) =>
         Enumerable.Range(0, Math.Min(brokers, MaxListed)).Skip(_all.Length).Count(at => _all[at % _all.Length].NodeId == _own.NodeId);
 
-    /// <summary>The replicas that clients see of a partition with so many, by the tenant's name of the topic.</summary>
+    /// <summary>The replicas that clients see of a partition with so many, if its real brokers are not known.</summary>
     public List<int> ReplicasOf(string topic, int partition, int count) =>
-        [.. Enumerable.Range(0, count).Select(position => IdAt(position, PositionOf(LeaderOf(topic, partition).NodeId)))];
+        ByHash.ReplicasOf(topic, partition, PartitionRoute.Unknown, count);
 
-    private bool IsAlone => _all.Length == 1 && _all[0].NodeId == _own.NodeId;
+    /// <summary>The gateways of partitions for a client in a zone, which is null if it is not known.</summary>
+    internal PartitionGateways For(RouteTable routes, string? clientZone) => new(_all, _seed, routes, clientZone);
 
-    /// <summary>The broker that clients see as the leader of a partition, by the tenant's name of the topic.</summary>
-    public VirtualBroker LeaderOf(string topic, int partition) => IsAlone ? _own : Choose((Hash(_seed, topic) ^ (uint)partition) * HashFactor);
+    private PartitionGateways ByHash => For(RouteTable.Empty, clientZone: null);
+
+    internal bool IsAlone => _all.Length == 1 && _all[0].NodeId == _own.NodeId;
+
+    /// <summary>The broker that clients see as the leader of a partition, if its real brokers are not known.</summary>
+    public VirtualBroker LeaderOf(string topic, int partition) => ByHash.LeaderOf(topic, partition, PartitionRoute.Unknown);
 
     /// <summary>The broker that clients see as the coordinator of a group or a transaction, by the tenant's name.</summary>
-    public VirtualBroker CoordinatorOf(string key) => IsAlone ? _own : Choose(Hash(_seed, key));
+    public VirtualBroker CoordinatorOf(string key)
+    {
+        var hash = GatewayHash.Of(key, _seed);
+        return _all.MaxBy(gateway => GatewayHash.Weight(hash, gateway.NodeId));
+    }
 
     /// <summary>Whether this gateway is the one that lists the group. Clients ask all brokers and join their answers.</summary>
     public bool Lists(string group) => CoordinatorOf(group).NodeId == _own.NodeId;
 
-    /// <summary>Whether this gateway is the one that reports the size of the partition.</summary>
+    /// <summary>Whether this gateway is the result of <see cref="LeaderOf"/>.</summary>
     public bool Lists(string topic, int partition) => LeaderOf(topic, partition).NodeId == _own.NodeId;
 
     /// <summary>Puts the gateways into an answer, without aliases.</summary>
@@ -90,35 +108,45 @@ public sealed class VirtualBrokers
     /// <inheritdoc cref="Spread(MetadataResponse)"/>
     public void Spread(ListConfigResourcesResponse answer) => Spread(answer, brokers: 0);
 
-    /// <summary>Puts the gateways into an answer that has the tenant's names, and this gateway in place of every broker.</summary>
+    /// <summary>Puts the gateways into an answer that has the tenant's names.</summary>
     /// <param name="brokers">How many brokers the client should see. Aliases are added if there are fewer gateways.</param>
-    public void Spread(MetadataResponse answer, int brokers)
+    public void Spread(MetadataResponse answer, int brokers) => Spread(answer, brokers, ByHash);
+
+    /// <summary>The same for an answer whose partitions still have their real brokers.</summary>
+    internal void Spread(MetadataResponse answer, int brokers, PartitionGateways gateways)
     {
+        foreach (var topic in answer.Topics)
+        {
+            foreach (var p in topic.Partitions)
+            {
+                p.LeaderId = gateways.Show(topic.Name, p.PartitionIndex, p.LeaderId, p.ReplicaNodes, p.OfflineReplicas, p.IsrNodes);
+            }
+        }
+
         if (answer.Brokers.Count == 0)
         {
             return;
         }
 
         var rack = answer.Brokers[0].Rack;
-        answer.Brokers = [.. Listed(brokers).Select(broker => new MetadataResponse.MetadataResponseBroker { NodeId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = rack })];
-        answer.ControllerId = Controller;
-        foreach (var topic in answer.Topics)
+        answer.Brokers = [.. Listed(brokers).Select(broker => new MetadataResponse.MetadataResponseBroker
         {
-            foreach (var partition in topic.Partitions)
-            {
-                partition.LeaderId = Lead(topic.Name, partition.PartitionIndex, partition.LeaderId, partition.ReplicaNodes, partition.OfflineReplicas, partition.IsrNodes);
-            }
-        }
+            NodeId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = broker.Zone ?? rack,
+        })];
+        answer.ControllerId = Controller;
     }
 
     /// <summary>Puts the gateways into the partitions of an answer that has the tenant's names.</summary>
-    public void Spread(DescribeTopicPartitionsResponse answer)
+    public void Spread(DescribeTopicPartitionsResponse answer) => Spread(answer, ByHash);
+
+    /// <summary>The same for an answer whose partitions still have their real brokers.</summary>
+    internal static void Spread(DescribeTopicPartitionsResponse answer, PartitionGateways gateways)
     {
         foreach (var topic in answer.Topics)
         {
             foreach (var partition in topic.Partitions)
             {
-                partition.LeaderId = Lead(
+                partition.LeaderId = gateways.Show(
                     topic.Name, partition.PartitionIndex, partition.LeaderId,
                     partition.ReplicaNodes, partition.OfflineReplicas, partition.IsrNodes, partition.EligibleLeaderReplicas, partition.LastKnownElr);
             }
@@ -134,7 +162,10 @@ public sealed class VirtualBrokers
         }
 
         var rack = answer.Brokers[0].Rack;
-        answer.Brokers = [.. Listed(brokers).Select(broker => new DescribeClusterResponse.DescribeClusterBroker { BrokerId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = rack })];
+        answer.Brokers = [.. Listed(brokers).Select(broker => new DescribeClusterResponse.DescribeClusterBroker
+        {
+            BrokerId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = broker.Zone ?? rack,
+        })];
         answer.ControllerId = Controller;
     }
 
@@ -173,23 +204,10 @@ public sealed class VirtualBrokers
     /// <summary>Clients send changes of topics to the controller. With this gateway as the controller, their next question goes to the broker that made the change.</summary>
     private int Controller => _all.Contains(_own) ? _own.NodeId : _all[0].NodeId;
 
-    /// <summary>FNV-1a. The runtime's own hash differs between processes.</summary>
-    private static ulong Hash(ulong hash, string text)
-    {
-        foreach (var c in text)
-        {
-            hash = (hash ^ c) * HashFactor;
-        }
-
-        return hash;
-    }
-
     /// <summary>The gateways, and then aliases until there are so many brokers.</summary>
     private IEnumerable<VirtualBroker> Listed(int brokers) =>
-        Enumerable.Range(0, Math.Max(_all.Length, Math.Min(brokers, MaxListed))).Select(position => _all[position % _all.Length] with { NodeId = IdAt(position, first: 0) });
-
-    /// <summary>The id at a position of the list that has all gateways, beginning with the given one, and then the aliases.</summary>
-    private int IdAt(int position, int first) => position < _all.Length ? _all[(first + position) % _all.Length].NodeId : FirstAlias + position - _all.Length;
+        _all.Concat(Enumerable.Range(0, Math.Max(0, Math.Min(brokers, MaxListed) - _all.Length))
+            .Select(alias => _all[alias % _all.Length] with { NodeId = FirstAlias + alias }));
 
     private int PositionOf(int nodeId)
     {
@@ -200,57 +218,5 @@ public sealed class VirtualBrokers
         }
 
         return position;
-    }
-
-    /// <summary>Returns the partition's new leader, and replaces the ids in its lists. The leader is the first replica, and offline replicas are the last.</summary>
-    /// <param name="states">Lists that have no replica in common, beginning with the in-sync replicas.</param>
-    private int Lead(string? topic, int partition, int leader, List<int> replicas, List<int> offline, params ReadOnlySpan<List<int>?> states)
-    {
-        var broker = LeaderOf(topic ?? "", partition).NodeId;
-        var first = PositionOf(broker);
-        Fill(replicas, 0);
-        Fill(offline, Math.Max(leader < 0 ? 0 : 1, replicas.Count - offline.Count));
-        var next = 0;
-        foreach (var list in states)
-        {
-            var count = list?.Count ?? 0;
-            Fill(list, Math.Max(0, Math.Min(next, replicas.Count - count)));
-            next += count;
-        }
-
-        return leader < 0 ? leader : broker;
-
-        void Fill(List<int>? list, int from)
-        {
-            for (var i = 0; list is not null && i < list.Count; i++)
-            {
-                list[i] = IdAt(from + i, first);
-            }
-        }
-    }
-
-    /// <summary>The broker with the greatest weight for a key. A broker's weight does not depend on the other brokers.</summary>
-    private VirtualBroker Choose(ulong key)
-    {
-        var chosen = _all[0];
-        var most = Weight(key, chosen.NodeId);
-        foreach (var broker in _all)
-        {
-            if (Weight(key, broker.NodeId) is var weight && weight > most)
-            {
-                (chosen, most) = (broker, weight);
-            }
-        }
-
-        return chosen;
-    }
-
-    private static ulong Weight(ulong key, int nodeId)
-    {
-        // The finalizer of MurmurHash3: each bit of the input changes half of the result.
-        var z = key ^ ((ulong)(uint)nodeId * 0x9E3779B97F4A7C15);
-        z = (z ^ (z >> 33)) * 0xFF51AFD7ED558CCD;
-        z = (z ^ (z >> 33)) * 0xC4CEB9FE1A85EC53;
-        return z ^ (z >> 33);
     }
 }

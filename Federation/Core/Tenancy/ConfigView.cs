@@ -72,7 +72,7 @@ public sealed class ConfigView(TenantView view)
         {
             "advertised.listeners" or "listeners" => $"PLAINTEXT://{view.Host}:{view.Port}",
             "node.id" or "broker.id" => $"{view.NodeId}",
-            "broker.rack" => view.Region.Name,
+            "broker.rack" => view.Zone ?? view.Region.Name,
             _ => IsHarmless(name, value) ? value : null,
         };
     }

@@ -10,9 +10,12 @@ namespace Federation.Core.Tenancy;
 /// <param name="NodeId">The virtual broker behind which everything stands; stable for this gateway.</param>
 /// <param name="Host">Where clients reach the virtual broker.</param>
 /// <param name="Port">Its port.</param>
-/// <param name="Region">The gateway's region, shown to clients as the rack.</param>
+/// <param name="Region">The gateway's region, shown to clients as the rack unless it has a zone.</param>
 public sealed record TenantView(TenantNames Names, string ClusterId, int NodeId, string Host, int Port, RegionId Region)
 {
+    /// <summary>The gateway's zone; null for none.</summary>
+    internal string? Zone { get; init; }
+
     /// <summary>
     /// The cluster id that a tenant's clients see. It is derived from the federation's secret, so that it is the same in all regions. In Kafka's format: 16 bytes
     /// as base64url.

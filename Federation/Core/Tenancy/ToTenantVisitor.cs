@@ -15,6 +15,9 @@ namespace Federation.Core.Tenancy;
 public sealed class ToTenantVisitor(
     TenantView view, Func<Guid, Guid> topicId, string? protocolType = null, Func<string, bool>? said = null, UnknownBrokers? unknown = null) : EntityVisitor
 {
+    /// <summary>The caller replaces the ids of leaders and replicas by those of the nearest gateways.</summary>
+    internal bool KeepsBrokerIds { get; init; }
+
     public override string TopicName(string name) => view.Names.TopicToTenant(name);
 
     public override Guid TopicId(Guid id) => topicId(id);
@@ -23,7 +26,7 @@ public sealed class ToTenantVisitor(
 
     public override string TransactionalId(string id) => view.Names.ToTenant(id);
 
-    public override int BrokerId(int id) => id < 0 ? id : view.NodeId;
+    public override int BrokerId(int id) => id < 0 || KeepsBrokerIds ? id : view.NodeId;
 
     public override string? ClusterId(string? id) => string.IsNullOrEmpty(id) ? id : view.ClusterId;
 

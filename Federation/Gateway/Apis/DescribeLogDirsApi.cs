@@ -31,11 +31,14 @@ internal sealed class DescribeLogDirsApi : GatewayApi<DescribeLogDirsRequest, De
         // If a broker is down, its partitions have replicas on other brokers, or they are offline. The sizes from the other brokers are right in both cases.
         var merged = Merge(r, replies.ConvertAll(reply => reply.Message));
         r.ToTenant(merged);
+        var topics = merged.Results.SelectMany(static directory => directory.Topics).Select(static topic => topic.Name);
+        var routeOf = await r.RefreshRoutesAsync(topics).ConfigureAwait(false);
+        bool Leads(string topic, int index) => r.Gateways.LeaderOf(topic, index, routeOf(topic, index)).NodeId == r.Tenant.View.NodeId;
 
         // Clients add up the sizes from all brokers. If the region has several gateways, each reports only the partitions that clients see it lead.
         foreach (var directory in merged.Results)
         {
-            directory.Topics.ForEach(topic => topic.Partitions.RemoveAll(partition => !r.Brokers.Lists(topic.Name, partition.PartitionIndex)));
+            directory.Topics.ForEach(topic => topic.Partitions.RemoveAll(partition => !Leads(topic.Name, partition.PartitionIndex)));
             directory.Topics.RemoveAll(static topic => topic.Partitions.Count == 0);
         }
 

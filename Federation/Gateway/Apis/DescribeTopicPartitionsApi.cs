@@ -61,7 +61,6 @@ internal sealed class DescribeTopicPartitionsApi : GatewayApi<DescribeTopicParti
         }
 
         r.ToTenant(answer);
-        r.Brokers.Spread(answer);
         return r.Write(answer);
     }
 

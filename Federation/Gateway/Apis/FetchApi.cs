@@ -1,4 +1,5 @@
 using Federation.Core.Fetching;
+using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Steering;
@@ -31,7 +32,9 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         request.MaxBytes = allowed < Math.Min(request.MaxBytes, Limits.MaxFetchBytes) ? (int)allowed : request.MaxBytes;
         request.MinBytes = Math.Min(request.MinBytes, request.MaxBytes);
 
-        // With a rack, the broker could send the client to a follower (KIP-392). The client would look for it at the same virtual broker.
+        // The gateway chooses the replica itself. Gateways without a zone show the region as their rack.
+        var isZone = request.RackId.Length is > 0 and <= ZoneTable.MaxNameChars && request.RackId != r.Tenant.View.Region.Name;
+        r.Connection.Zone.Rack = isZone ? request.RackId : null;
         request.RackId = "";
         r.ToCluster(request);
 
@@ -108,7 +111,6 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
     protected override void Clean(GatewayRequest r, FetchResponse response)
     {
-        AnswerFilter.Endpoints(response);
         foreach (var topic in response.Responses)
         {
             foreach (var partition in topic.Partitions)
@@ -132,6 +134,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         var response = reply?.Message ?? Unreached(request);
         try
         {
+            AnswerFilter.Endpoints(response);
             Clean(r, response);
             r.ToTenant(response);
         }

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Federation.Core.Fetching;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
+using Federation.Gateway.Zones;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire.Codec;
@@ -22,7 +23,7 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
     private const int MaxOpenMs = 500;
 
     private readonly Dictionary<BrokerFetches, OpenRequest> _open = [];
-    private Instant _began;
+    private FetchZones _zones;
 
     public ClientFetches Fetches => fetches;
 
@@ -32,7 +33,7 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
     {
         Begin(r, request);
         var response = new FetchResponse();
-        var (hasNews, answered, refused, bytes) = (false, 0, 0, 0L);
+        var (hasNews, answered, refused, bytes) = (fetches.HasRedirects, 0, 0, 0L);
 
         // Only the first batch of a response may exceed MaxBytes (KIP-74), but each broker returns one. An answer that does not fit waits for the next fetch.
         while (Arrived(room: bytes == 0 ? long.MaxValue : request.MaxBytes - bytes) is var arrived && (arrived is not null || (!hasNews && IsWaiting())))
@@ -99,7 +100,7 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
 
     private static UpstreamBroker? Find(GatewayRequest r, BrokerFetches broker) => r.Cluster.Broker(broker.Address.NodeId) is { } found && found.Address == broker.Address ? found : null;
 
-    private static long RecordBytes(Reply? reply) => reply?.Message.Responses.Sum(static topic => topic.Partitions.Sum(static p => (long)p.Records.LengthBytes)) ?? 0;
+    private static long RecordBytes(Reply? reply) => RecordPaths.BytesOf(reply?.Message);
 
     private static async Task DropAsync(Task<Reply?> answer)
     {
@@ -116,9 +117,9 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
     // When it returns, all requests are in the queues to their brokers.
     private void Begin(GatewayRequest r, FetchRequest request)
     {
-        _began = r.Connection.Clock.Monotonic;
+        _zones = ZoneReads.Of(r, request);
         fetches.Update(request, request.SessionEpoch == 0 ? RandomNumberGenerator.GetInt32(1, int.MaxValue) : 0);
-        foreach (var ended in fetches.Route(r.Cluster.Routes, r.Connection.AnyBroker()?.Address ?? new(-1, "", 0)))
+        foreach (var ended in fetches.Route(r.Cluster.Routes, r.Connection.AnyBroker()?.Address ?? new(-1, "", 0), _zones))
         {
             End(r, ended);
         }
@@ -149,8 +150,11 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
         var part = fetches.NextRequest(broker, request);
         part.MaxBytes = Math.Min(request.MaxBytes / asked, Limits.MaxHeldAnswerBytes / Math.Max(asked, r.Cluster.Routes.Brokers.Count));
         part.MinBytes = request.MinBytes <= 0 ? request.MinBytes : Math.Max(1, request.MinBytes / asked);
+
+        // Our followers serve only fetches with a rack. A leader in another zone could answer one with a redirect.
+        part.RackId = _zones.Zone is { } zone && r.Cluster.Routes.ZoneOf(broker.Address.NodeId) == zone ? zone : "";
         var now = r.Connection.Clock.Monotonic;
-        var leftMs = (int)Math.Max(0, request.MaxWaitMs - Math.Floor((now - _began).TotalMilliseconds));
+        var leftMs = (int)Math.Max(0, request.MaxWaitMs - Math.Floor((now - _zones.Now).TotalMilliseconds));
 
         // After a shorter wait, a broker would return fewer than MinBytes.
         var isDivided = leftMs > MaxOpenMs && request.MinBytes == 1 && asked > 1;

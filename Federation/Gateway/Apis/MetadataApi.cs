@@ -73,7 +73,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         HideFilling(r, answer);
         r.ToTenant(answer);
-        NameGateways(r, answer);
+        AddStandbys(r, answer);
         if (internals is not null)
         {
             answer.Topics.AddRange(internals);
@@ -92,14 +92,14 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             Brokers = [new() { NodeId = r.Tenant.View.NodeId, Host = r.Tenant.View.Host, Port = r.Tenant.View.Port, Rack = r.Tenant.View.Region.Name }],
             Topics = (request.Topics ?? []).ConvertAll(topic => new TopicAnswer { Name = topic.Name, TopicId = topic.TopicId, ErrorCode = (short)error }),
         };
-        NameGateways(r, answer);
+        r.Brokers.Spread(answer, r.ListedBrokers);
+        AddStandbys(r, answer);
         return answer;
     }
 
-    /// <summary>Those of a standby region lead nothing. The client asks them when its own region does not answer.</summary>
-    private static void NameGateways(GatewayRequest r, MetadataResponse answer)
+    /// <summary>The gateways of a standby region lead nothing. The client asks them when its own region does not answer.</summary>
+    private static void AddStandbys(GatewayRequest r, MetadataResponse answer)
     {
-        r.Brokers.Spread(answer, r.ListedBrokers);
         if (r.Connection.Route.Place is { Spare: { } spare } place && place.Region == r.Tenant.View.Region.Name && answer.Brokers.Count > 0
             && Steering.AwayStep.IsRouted(r.Connection, r.Header))
         {

@@ -157,7 +157,6 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
 
     protected override void Clean(GatewayRequest r, ProduceResponse response)
     {
-        AnswerFilter.Endpoints(response);
         KafkaHomeWrites.RestoreIds(r, response);
         Count(r, response);
         foreach (var topic in response.Responses)

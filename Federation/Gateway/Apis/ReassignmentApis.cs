@@ -78,7 +78,7 @@ internal sealed class AlterPartitionReassignmentsApi : GatewayApi<AlterRequest, 
         {
             var name = r.Connection.View.Names.TopicToCluster(topic.Key);
             var (partitions, moves) = (topics[name].FirstOrDefault()?.Partitions, moving[name].FirstOrDefault()?.Partitions);
-            var change = new ReplicationFactorChange(topic.Key, partitions ?? [], moves ?? [], layout.Brokers, r.Brokers)
+            var change = new ReplicationFactorChange(topic.Key, partitions ?? [], moves ?? [], layout.Brokers, r.Brokers, r.Gateways)
             {
                 IsFederated = r.Tenant.IsFederated(name),
             };
@@ -120,12 +120,14 @@ internal sealed class ListPartitionReassignmentsApi : GatewayApi<ListRequest, Li
         response.Topics.RemoveAll(topic => !r.Tenant.Names.Shows(topic.Name));
         r.ToTenant(response);
         response.Topics.RemoveAll(topic => r.Access?.May(AclOperation.Describe, AclResource.Topic, topic.Name) == false);
+        var routeOf = await r.RefreshRoutesAsync(response.Topics.Select(static topic => topic.Name)).ConfigureAwait(false);
         foreach (var topic in response.Topics)
         {
             foreach (var partition in topic.Partitions)
             {
                 var (adding, removing) = (partition.AddingReplicas.Count, partition.RemovingReplicas.Count);
-                partition.Replicas = r.Brokers.ReplicasOf(topic.Name, partition.PartitionIndex, partition.Replicas.Count);
+                var route = routeOf(topic.Name, partition.PartitionIndex);
+                partition.Replicas = r.Gateways.ReplicasOf(topic.Name, partition.PartitionIndex, route, partition.Replicas.Count);
                 partition.AddingReplicas = [.. partition.Replicas.TakeLast(adding)];
                 partition.RemovingReplicas = [.. partition.Replicas.SkipLast(adding).TakeLast(removing)];
             }

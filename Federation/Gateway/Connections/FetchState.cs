@@ -21,6 +21,9 @@ internal sealed class FetchState(FrameMemory memory)
     /// <inheritdoc cref="Core.Fetching.ClientFetches.FailedTopics"/>
     public (string Name, Guid Id)[] FailedTopics { get; private set; } = [];
 
+    /// <summary>Whether the state of the last fetch could not be kept.</summary>
+    public bool WasDropped { get; private set; }
+
     /// <summary>Removes and returns what the last fetch has left. The caller has to keep it again, or to dispose it.</summary>
     public FetchGather? Take()
     {
@@ -39,7 +42,8 @@ internal sealed class FetchState(FrameMemory memory)
         var bytes = (long)gather.Fetches.Count * BytesPerPartition;
         lock (_gate)
         {
-            if (_isClosed || _kept is not null || !memory.CanEverTake(bytes) || !memory.TryTake(bytes))
+            WasDropped = _isClosed || _kept is not null || !memory.CanEverTake(bytes) || !memory.TryTake(bytes);
+            if (WasDropped)
             {
                 return false;
             }

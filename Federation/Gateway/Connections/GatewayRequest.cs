@@ -7,6 +7,7 @@ using Federation.Gateway.Apis;
 using Federation.Gateway.Pipeline;
 using Federation.Gateway.Quotas;
 using Federation.Gateway.Upstream;
+using Federation.Gateway.Zones;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Framing;
@@ -36,6 +37,12 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
 
     /// <summary>The region's gateways as the client sees them: the brokers of its cluster.</summary>
     public VirtualBrokers Brokers { get; } = connection.Tenant.Brokers;
+
+    /// <summary>The gateways that the client sees for partitions, by the brokers that were known when this was first read.</summary>
+    public PartitionGateways Gateways => field ??= Brokers.For(Cluster.Routes, ClientZone);
+
+    /// <inheritdoc cref="ConnectionZone.Of"/>
+    public string? ClientZone => connection.Zone.Of(header.ClientId);
 
     /// <summary>How many brokers the client should see: as many as the cluster has, so that tools offer as many replicas. 0: only the gateways.</summary>
     public int ListedBrokers => connection.Software.AcceptsAliases ? Cluster.Routes.Brokers.Count : 0;
@@ -83,6 +90,7 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     {
         ApiKey.Metadata when IsTooNew => RequestRoutes.MetadataVersion,
         ApiKey.FindCoordinator when IsTooNew => CoordinatorCalls.FindCoordinatorVersion,
+        ApiKey.Fetch when Version < ZoneReads.FirstVersion && ZoneReads.UsesFollowers(this) => ZoneReads.FirstVersion,
         _ => Version,
     };
 

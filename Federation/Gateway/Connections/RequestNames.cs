@@ -1,7 +1,10 @@
 using Federation.Core.Homes;
+using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Core.TenantMoves;
+using Federation.Gateway.Zones;
 using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
 
 namespace Federation.Gateway.Connections;
 
@@ -23,7 +26,26 @@ internal static class RequestNames
     public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null)
     {
         MovedEpochs.ToTenant(r.Arrival, answer);
-        answer.Visit(new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant, protocolType, said, r.UnknownBrokers), r.Version);
+        var visitor = new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant, protocolType, said, r.UnknownBrokers)
+        {
+            KeepsBrokerIds = answer is ProduceResponse or FetchResponse or MetadataResponse or DescribeTopicPartitionsResponse,
+        };
+        answer.Visit(visitor, r.Version);
+        switch (answer)
+        {
+            case ProduceResponse produced:
+                LeaderHints.Translate(r, produced);
+                break;
+            case FetchResponse fetched:
+                LeaderHints.Translate(r, fetched);
+                break;
+            case MetadataResponse metadata:
+                r.Brokers.Spread(metadata, r.ListedBrokers, r.Gateways);
+                break;
+            case DescribeTopicPartitionsResponse described:
+                VirtualBrokers.Spread(described, r.Gateways);
+                break;
+        }
     }
 
     /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The id is zero if the request has the name itself.</summary>

@@ -1,6 +1,7 @@
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Upstream;
+using Federation.Gateway.Zones;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
@@ -23,12 +24,12 @@ internal static class RequestRoutes
     /// <param name="reservedBytes">The largest possible size of the answer, if that is much; else 0.</param>
     public static ValueTask<UpstreamReply<TResponse>?> AskAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage request, long reservedBytes = 0)
         where TResponse : class, IWireMessage<TResponse>, new() =>
-        SendAsync<TResponse>(r.Connection.Link(broker), new(r.Key, r.UpstreamVersion, r.Header.ClientId, request, r.Frame, reservedBytes));
+        SendAsync<TResponse>(r, r.Connection.Link(broker), new(r.Key, r.UpstreamVersion, r.Header.ClientId, request, r.Frame, reservedBytes));
 
     /// <summary>Like <see cref="AskAsync"/>, for information that the gateway itself needs before it can forward the client's request.</summary>
     public static ValueTask<UpstreamReply<TResponse>?> AskFirstAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage question, short version)
         where TResponse : class, IWireMessage<TResponse>, new() =>
-        SendAsync<TResponse>(r.Connection.Link(broker), new UpstreamRequest(TResponse.Key!.Value, version, r.Header.ClientId, question));
+        SendAsync<TResponse>(r, r.Connection.Link(broker), new(TResponse.Key!.Value, version, r.Header.ClientId, question));
 
     /// <summary>Sends a request that has no answer. Returns true when the broker has received it, false when the broker cannot be reached.</summary>
     public static async ValueTask<bool> TellAsync(this GatewayRequest r, UpstreamBroker broker, IWireMessage request)
@@ -41,6 +42,7 @@ internal static class RequestRoutes
         }
 
         link.Answered(throttleMs: 0);
+        RecordPaths.Count(r, link, request, answer: null);
         return true;
     }
 
@@ -81,6 +83,16 @@ internal static class RequestRoutes
         }
     }
 
+    /// <summary>
+    /// Reads the present brokers of topics, so that all gateways agree on who leads a partition. Returns them by the tenant's names.
+    /// </summary>
+    public static async ValueTask<Func<string, int, PartitionRoute>> RefreshRoutesAsync(this GatewayRequest r, IEnumerable<string> topics)
+    {
+        await r.LookUpTopicsAsync(r.Brokers.IsAlone ? [] : [.. topics.Select(static name => (name, Guid.Empty))]).ConfigureAwait(false);
+        var routes = r.Cluster.Routes;
+        return (topic, partition) => routes.Find(r.Tenant.Names.TopicToCluster(topic), Guid.Empty, partition);
+    }
+
     /// <summary>Asks another region's cluster for the leaders of topics, by the cluster's names. Waits for the first connection to it, with a limit.</summary>
     public static async ValueTask LookUpLeadersAsync(this GatewayRequest r, UpstreamCluster home, IEnumerable<string> topics)
     {
@@ -114,7 +126,7 @@ internal static class RequestRoutes
         }
     }
 
-    private static async ValueTask<UpstreamReply<TResponse>?> SendAsync<TResponse>(UpstreamLink link, UpstreamRequest asked)
+    private static async ValueTask<UpstreamReply<TResponse>?> SendAsync<TResponse>(GatewayRequest r, UpstreamLink link, UpstreamRequest asked)
         where TResponse : class, IWireMessage<TResponse>, new()
     {
         ReceivedFrame? received = null;
@@ -148,6 +160,7 @@ internal static class RequestRoutes
             reply.Message.Read(ref reader, asked.Version);
             link.Broker.Names?.ToFederation(reply.Message, asked.Body, asked.Version);
             link.Answered(reply.Message is IThrottledResponse throttled ? throttled.ThrottleTimeMs : 0);
+            RecordPaths.Count(r, link, asked.Body, reply.Message);
             return reply;
         }
         catch

@@ -11,6 +11,7 @@ using Federation.Gateway.Quotas;
 using Federation.Gateway.Steering;
 using Federation.Gateway.Subscriptions;
 using Federation.Gateway.Upstream;
+using Federation.Gateway.Zones;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport;
@@ -134,6 +135,10 @@ internal sealed class TenantConnection(
     /// <summary>The client's address as ACLs name it.</summary>
     public string Host { get; } = accepted.Remote.Address.ToString();
 
+    /// <summary>The client's zone. The table of networks says nothing about the zones of another region.</summary>
+    public ConnectionZone Zone { get; } =
+        new(services.Options.Zone, away is null ? services.Options.ClientZones.Find(accepted.Remote.Address) : null);
+
     /// <summary>Changes the control ledger; null when the gateway cannot.</summary>
     public Func<FederationCommand, ValueTask<FederationReply>>? Execute => services.Options.Execute;
 
@@ -175,6 +180,7 @@ internal sealed class TenantConnection(
     public ProduceOrder Writes => field ??= new()
     {
         PlainNameOf = View.Names.PlainNameOf,
+        HasOtherGateways = () => !tenant.Brokers.IsAlone && !Software.IsOwn(),
         IsRebuilt = (name, id) => Moves.Arrival.IsRebuilt() || Homes.IsRebuilt(name, id),
     };
 

@@ -16,4 +16,10 @@ public sealed record GatewayPeer(int NodeId, Uri Check, IReadOnlyDictionary<stri
 
     /// <summary>A listener that only accepts clients with a certificate. Other gateways have none, so they only check whether it accepts connections.</summary>
     public const string Closed = "tcp";
+
+    /// <inheritdoc cref="GatewayOptions.Zone"/>
+    internal string? Zone { get; init; }
+
+    /// <inheritdoc cref="GatewayOptions.OwnBroker"/>
+    internal DnsEndPoint? Broker { get; init; }
 }

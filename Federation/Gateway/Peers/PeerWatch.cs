@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -109,13 +110,16 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
         {
             var before = _serving.Peers.Select(Describe).ToList();
             var after = peers.Select(Describe).ToList();
-            if (!before.SequenceEqual(after, StringComparer.Ordinal))
+            var hasMoved = !_serving.Peers.Select(PlaceOf).SequenceEqual(peers.Select(PlaceOf));
+            if (hasMoved || !before.SequenceEqual(after, StringComparer.Ordinal))
             {
                 _serving = _serving with { Peers = peers };
                 options.Logger.LogInformation("region {Region}: the other gateways are {Gateways}", options.Region, after.Count == 0 ? "none" : string.Join("; ", after));
             }
         }
     }
+
+    private static (string?, DnsEndPoint?) PlaceOf(GatewayPeer peer) => (peer.Zone, peer.Broker);
 
     private static string Describe(GatewayPeer peer) =>
         $"{peer.NodeId} at {string.Join(", ", peer.Listeners.OrderBy(static listener => listener.Key, StringComparer.Ordinal).Select(static listener => $"{listener.Value.Host}:{listener.Value.Port}"))}";

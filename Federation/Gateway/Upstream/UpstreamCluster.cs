@@ -78,7 +78,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     /// <summary>The broker with this id; null when there is none.</summary>
     public UpstreamBroker? Broker(int nodeId) => _routes.Brokers.TryGetValue(nodeId, out var address) ? BrokerAt(address) : null;
 
-    /// <summary>A broker that answers, preferably the given one; null when no broker is known.</summary>
+    /// <summary>A broker that answers, preferably the given one, or else that of this process; null when no broker is known.</summary>
     public UpstreamBroker? AnyBroker(UpstreamBroker? rather)
     {
         var routes = _routes;
@@ -87,6 +87,12 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         {
             // A broker that left the cluster and came back has a new UpstreamBroker, and only that one is checked.
             return present;
+        }
+
+        var own = routes.Brokers.Values.FirstOrDefault(b => (b.Host, b.Port) == (options.OwnBroker?.Host, options.OwnBroker?.Port));
+        if (own != default && BrokerAt(own) is { IsAnswering: true } beside)
+        {
+            return beside;
         }
 
         UpstreamBroker? last = null;

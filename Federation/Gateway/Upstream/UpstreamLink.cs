@@ -26,6 +26,9 @@ internal sealed class UpstreamLink(UpstreamBroker broker, string clientId, Answe
     /// <summary>The broker to which the next connection is made. Its address never changes.</summary>
     public UpstreamBroker Broker { get; set; } = broker;
 
+    /// <summary>Whether the last connection was to a broker in this process, without a socket.</summary>
+    public bool IsInMemory { get; private set; }
+
     /// <summary>The budget of the client connection.</summary>
     public AnswerBudget Budget => budget;
 
@@ -217,6 +220,7 @@ internal sealed class UpstreamLink(UpstreamBroker broker, string clientId, Answe
                 _client = client;
                 if (client is not null)
                 {
+                    IsInMemory = client.LocalPort == 0;
                     _unanswered.Clear();
                     Pump();
                 }

@@ -75,6 +75,7 @@ internal sealed class GatewayPart : IRegionPart
             NodeId = NodeIdOf(context.Slot, role.Number),
             Peers = context.Federation.IsAcrossMachines ? () => PeersOf(context, region, except: role.Number) : null,
             GatewaysOf = other => PeersOf(context, other, except: null),
+            OwnBroker = BrokerOf(context.Options)?.Advertised,
             ListenerName = open?.Name ?? "",
             IsFederated = name => ledger.Image.Topics.TryGetValue(name, out var topic) && (topic.Home == region || topic.Mirrors.Contains(region)),
             HomeOfCopy = name => ledger.Image.Topics.TryGetValue(name, out var topic) && topic.Mirrors.Contains(region) ? topic.Home : null,
@@ -114,9 +115,13 @@ internal sealed class GatewayPart : IRegionPart
 
     /// <summary>The entries with which this process announces its gateway to the other gateways of the region; none if it runs no gateway.</summary>
     public static IEnumerable<KeyValuePair<string, string>> AnnouncementOf(RegionOptions region) =>
-        region.Gateways is [var gateway, ..] ? AddressesOf(gateway).Entries : [];
+        region.Gateways is [var gateway, ..] ? AddressesOf(region, gateway).Entries : [];
 
-    private static GatewayAddresses AddressesOf(GatewayRole gateway)
+    /// <summary>The listener through which gateways reach the broker of this process; null unless it runs exactly one.</summary>
+    private static ListenerOptions? BrokerOf(RegionOptions region) =>
+        region.Brokers is [{ IsOnlyController: false } broker] ? broker.Listeners[0] : null;
+
+    private static GatewayAddresses AddressesOf(RegionOptions region, GatewayRole gateway)
     {
         var (listener, scheme) = gateway.Listeners.Select(static listener => (Listener: listener, Scheme: SchemeOf(listener))).MinBy(static way => way.Scheme switch
         {
@@ -127,7 +132,10 @@ internal sealed class GatewayPart : IRegionPart
         return new GatewayAddresses(
             gateway.Number,
             $"{scheme}://{listener.InsideAddress ?? listener.Address}",
-            gateway.Listeners.SelectMany(AddressesOf).ToImmutableSortedDictionary(StringComparer.Ordinal));
+            gateway.Listeners.SelectMany(AddressesOf).ToImmutableSortedDictionary(StringComparer.Ordinal))
+        {
+            Zone = region.Zone, Broker = BrokerOf(region)?.Address,
+        };
     }
 
     /// <summary>The names under which the gateways of this process announce their listeners.</summary>
@@ -179,7 +187,7 @@ internal sealed class GatewayPart : IRegionPart
         var peers = new List<GatewayPeer>();
         var image = context.Ledger.Image;
         var gateways = context.Federation.IsAcrossMachines ? GatewayAddresses.Of(image, region)
-            : context.Federation.OwnRegions.Where(one => one.Region == region).SelectMany(static one => one.Gateways).Select(AddressesOf);
+            : context.Federation.OwnRegions.Where(one => one.Region == region).SelectMany(static one => one.Gateways, AddressesOf);
         var slot = region == context.Region ? context.Slot : image.Regions.GetValueOrDefault(region.Name);
         foreach (var gateway in gateways.Where(gateway => gateway.Number != except))
         {
@@ -187,7 +195,8 @@ internal sealed class GatewayPart : IRegionPart
             {
                 var listeners = gateway.Listeners.Select(static listener => (Name: listener.Key, EndPoint: Address.Parse(listener.Value)))
                     .Where(static listener => listener.EndPoint is not null).ToDictionary(static listener => listener.Name, static listener => listener.EndPoint!, StringComparer.Ordinal);
-                peers.Add(new(NodeIdOf(slot, gateway.Number), check, listeners));
+                var broker = gateway.Broker is null ? null : Address.Parse(gateway.Broker);
+                peers.Add(new(NodeIdOf(slot, gateway.Number), check, listeners) { Zone = gateway.Zone, Broker = broker });
             }
         }
 

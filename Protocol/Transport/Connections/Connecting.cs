@@ -25,6 +25,9 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
     /// <summary>The name or the address by which the caller knows the server.</summary>
     public required string Host { get; init; }
 
+    /// <summary>The result of <see cref="InnerClients.CheckAsync"/>.</summary>
+    public TlsIdentity? Identity { get; init; }
+
     /// <summary>The local port, when connected.</summary>
     public int LocalPort { get; private set; }
 
@@ -86,7 +89,7 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
             return;
         }
 
-        if (secure is null && InnerClients.TryConnectInMemory(loop, Host, remote) is { } memory)
+        if ((secure is null || Identity is not null) && InnerClients.TryConnectInMemory(loop, Host, remote, Identity) is { } memory)
         {
             Complete(memory);
             return;

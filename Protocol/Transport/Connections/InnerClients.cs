@@ -18,10 +18,19 @@ internal sealed class InnerClients(FrameServer owner, FrameServerOptions options
     // By the client's end of the connection, from the attempt to connect until the server accepts it.
     private readonly Dictionary<IPEndPoint, EventLoop> _loops = [];
     private readonly Lock _lock = new();
+    private readonly InnerHandshakes? _handshakes = options.Tls is { } tls ? new(tls) : null;
 
-    /// <summary>Connects a client without TLS, on its loop. Returns null if it has to use a socket.</summary>
+    /// <summary>Lets a client with TLS and a server in this process check each other. Null if the client has to use a socket.</summary>
+    public static Task<TlsIdentity?> CheckAsync(TlsClient? client, string host, IPEndPoint remote) =>
+        client is not null && Find(remote) is { _handshakes: { } handshakes } server && server.Admits(host, remote.Address)
+            ? handshakes.CheckAsync(client, host)
+            : Task.FromResult<TlsIdentity?>(null);
+
+    /// <summary>Connects a client on its loop. Returns null if it has to use a socket.</summary>
     /// <param name="host">What the client has resolved to the server's address.</param>
-    public static MemorySocket? TryConnectInMemory(EventLoop loop, string host, IPEndPoint remote) => Find(remote)?.TryAdmit(loop, host, remote.Address);
+    /// <param name="identity">The result of <see cref="CheckAsync"/>; null for a client without TLS.</param>
+    public static MemorySocket? TryConnectInMemory(EventLoop loop, string host, IPEndPoint remote, TlsIdentity? identity) =>
+        Find(remote)?.TryAdmit(loop, host, remote.Address, identity);
 
     /// <summary>Whether a client that connects to a server's port certainly means this server, and not one with the same port on another machine.</summary>
     public static bool IsMeant(FrameServerOptions server, string host, IPAddress address)
@@ -69,15 +78,19 @@ internal sealed class InnerClients(FrameServer owner, FrameServerOptions options
         }
     }
 
-    private MemorySocket? TryAdmit(EventLoop loop, string host, IPAddress address)
+    private bool Admits(string host, IPAddress address) =>
+        options is { AcceptsInMemory: true, Proxy: null } && IsMeant(options, host, address);
+
+    private MemorySocket? TryAdmit(EventLoop loop, string host, IPAddress address, TlsIdentity? identity)
     {
-        if (options is not { AcceptsInMemory: true, Tls: null, Proxy: null } || !IsMeant(options, host, address))
+        if (!Admits(host, address) || options.Tls != identity?.Server)
         {
             return null;
         }
 
         // The server sees the address that the kernel would give the client.
-        return owner.TryAdmitInMemory(loop, address.AddressFamily == AddressFamily.InterNetwork && IPAddress.IsLoopback(address) ? IPAddress.Loopback : address);
+        var isLoopback = address.AddressFamily == AddressFamily.InterNetwork && IPAddress.IsLoopback(address);
+        return owner.TryAdmitInMemory(loop, isLoopback ? IPAddress.Loopback : address, identity);
     }
 
     private static InnerClients? Find(IPEndPoint remote) =>

@@ -46,6 +46,7 @@ internal static class KafkaStandIn
             DataDirectory = machine.BrokerFolder,
             NodeId = machine.BrokerId,
             ClusterId = cluster.Name,
+            Rack = machine.Zone,
 
             // Kafka counts producer ids from zero, so they never equal those of our brokers.
             RegionSlot = UnusedSlots + world.Plan.Clusters.IndexOf(cluster),

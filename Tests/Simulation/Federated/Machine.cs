@@ -36,6 +36,9 @@ internal sealed class Machine(World world, string name, string region, IPAddress
 
     public int BrokerId { get; init; }
 
+    /// <summary>Null in a run without zones.</summary>
+    public string? Zone { get; init; }
+
     public long SkewMs { get; init; }
 
     public string BrokerAddress => $"{address}:{MachineConfig.BrokerPort}";

@@ -26,6 +26,11 @@ internal static class MachineConfig
             ["roles"] = machine.Cluster is null ? machine.Roles : [.. machine.Roles, "broker"],
             ["control-nodes"] = world.Plan.Regions.ToDictionary(static name => name, name => $"{world.ControlOf(name).Address}:18082"),
         };
+        if (machine.Zone is { } zone)
+        {
+            file["zone"] = zone;
+        }
+
         var brokers = world.BrokersOf(machine.Cluster?.Name ?? machine.Region);
         if (machine.Cluster is { } cluster)
         {

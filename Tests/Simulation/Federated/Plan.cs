@@ -25,6 +25,7 @@ internal enum Feature
     Schemas,
     SecondLink,
     Followers,
+    Zones,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
@@ -79,10 +80,12 @@ internal sealed class Plan
     public const string FollowedTopic = "events";
 
     /// <param name="hasFollowers">They take no draw, so a seed has the same machines with and without them.</param>
-    public Plan(Prng random, Focus focus, bool hasFollowers)
+    /// <param name="hasZones">They take none either.</param>
+    public Plan(Prng random, Focus focus, bool hasFollowers, bool hasZones)
     {
+        Features.UnionWith(focus.Has($"{Feature.Zones}", hasZones) ? [Feature.Zones] : []);
         Features.UnionWith(focus.Has($"{Feature.Followers}", hasFollowers) ? [Feature.Followers] : []);
-        foreach (var feature in Enum.GetValues<Feature>().Except([Feature.Followers]).OrderBy(_ => random.NextBits()))
+        foreach (var feature in Enum.GetValues<Feature>().Except([Feature.Followers, Feature.Zones]).OrderBy(_ => random.NextBits()))
         {
             if (focus.Has($"{feature}", random.Chance(0.45)) && Features.All(other => CanCombine(feature, other)))
             {

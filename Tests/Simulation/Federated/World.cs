@@ -20,7 +20,7 @@ internal sealed class World
     public World(ulong seed, Focus focus, string folder)
     {
         (Random, Focus, Folder) = (new(seed), focus, folder);
-        Plan = new(Random, focus, hasFollowers: seed % 2 == 0);
+        Plan = new(Random, focus, hasFollowers: seed % 2 == 0, hasZones: seed % 4 < 2);
         Network = new(new(Random.NextBits()), distanceMs: Random.Pick([20, 50, 100]));
         foreach (var (index, region) in Plan.Regions.Index())
         {
@@ -122,6 +122,7 @@ internal sealed class World
             new(this, name, region, new IPAddress([198, 18, number, (byte)(Machines.Count + 1)]))
             {
                 Cluster = cluster, BrokerId = id, SkewMs = skewMs,
+                Zone = Plan.Has(Feature.Zones) ? $"zone-{(id > 0 ? id : 1 + (Machines.Count % 3))}" : null,
                 Roles = name != region ? roles
                     : ["gateway", "link", "control", .. Plan.Has(Feature.Schemas) ? ["registry", "http"] : (string[])[]],
             });

@@ -14,7 +14,7 @@ public sealed class ProduceOrderTests
     private const int NotIdempotent = -1;
     private static readonly ProduceTarget Old = new(new RegionId("eu"), 1);
     private static readonly ProduceTarget New = new(new RegionId("eu"), 2);
-    private readonly ProduceOrder _order = new();
+    private ProduceOrder _order = new();
 
     [Theory]
     [InlineData(181)]
@@ -54,6 +54,18 @@ public sealed class ProduceOrderTests
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Answer(first, ErrorCode.OutOfOrderSequenceNumber));
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Answer(second, ErrorCode.OutOfOrderSequenceNumber));
         Assert.Equal(0, _order.Count);
+    }
+
+    [Fact]
+    public void A_batch_that_may_have_overtaken_one_at_another_gateway_is_retried_once()
+    {
+        _order = new() { HasOtherGateways = static () => true };
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, Answer(Forward(7, New)!, ErrorCode.OutOfOrderSequenceNumber));
+        Assert.Null(Forward(8, New));
+
+        // The other gateway has refused this one.
+        Assert.Equal(ErrorCode.None, Answer(Forward(6, New)!, ErrorCode.None));
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Answer(Forward(7, New)!, ErrorCode.OutOfOrderSequenceNumber));
     }
 
     [Fact]

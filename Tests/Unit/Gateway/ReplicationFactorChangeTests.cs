@@ -56,10 +56,13 @@ public sealed class ReplicationFactorChangeTests
         Assert.Equal((Alias + 1, Alias), (Assert.Single(move.AddingReplicas), Assert.Single(move.RemovingReplicas)));
     }
 
+    private static VirtualBrokers Gateways => new("demo", new(Own, "gateway", 9092), []);
+
     private static ReplicationFactorChange Change(bool isFederated = false, params Ongoing[] ongoing) => new(
         "t",
         [new() { LeaderId = 2, ReplicaNodes = [1, 2], IsrNodes = [1, 2] }],
         ongoing,
         [.. "aaab".Select(static (rack, at) => new MetadataResponse.MetadataResponseBroker { NodeId = at + 1, Rack = $"{rack}" })],
-        new("demo", new(Own, "gateway", 9092), [])) { IsFederated = isFederated };
+        Gateways,
+        Gateways.For(RouteTable.Empty, clientZone: null)) { IsFederated = isFederated };
 }

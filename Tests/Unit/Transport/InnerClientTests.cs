@@ -57,6 +57,33 @@ public sealed class InnerClientTests : IDisposable
     }
 
     [Fact]
+    public async Task With_TLS_both_sides_check_certificates_as_over_a_socket()
+    {
+        var folder = Directory.CreateTempSubdirectory("inner-");
+        TlsCertificateFiles New(string name) => TlsTests.NewFiles(folder.FullName, name);
+        var (own, known, stranger) = (New("localhost"), New("known"), New("stranger"));
+        var tls = new TlsServer(
+            new() { Certificates = [own], ClientCa = known.Certificate, RequiresClientCertificate = true, Logger = _log });
+        await using var server = FrameServer.Start(Options(Frames.Echo) with { Tls = tls });
+        var trusted = new TlsClient(known, own.Certificate);
+
+        Assert.Equal(0, await LocalPortAsync(trusted));
+        await Assert.ThrowsAnyAsync<IOException>(() => LocalPortAsync(trusted, host: "127.0.0.1"));
+        await Assert.ThrowsAnyAsync<IOException>(() => LocalPortAsync(new(stranger, own.Certificate)));
+        await Assert.ThrowsAnyAsync<IOException>(() => LocalPortAsync(new(own: null, own.Certificate)));
+        await Assert.ThrowsAnyAsync<IOException>(() => LocalPortAsync(new(known, stranger.Certificate)));
+        folder.Delete(recursive: true);
+
+        async Task<int> LocalPortAsync(TlsClient access, string host = "localhost")
+        {
+            var options = new FrameClientOptions { ClientId = "test", Loops = _loops, Access = new() { Tls = access } };
+            await using var client = await FrameClient.ConnectAsync(host, server.EndPoint.Port, options);
+            (await client.SendAsync(Frames.Writer(1, 100), 1)).Dispose();
+            return client.LocalPort;
+        }
+    }
+
+    [Fact]
     public async Task The_limits_for_connections_and_frames_apply()
     {
         await using var server = FrameServer.Start(Options(Frames.Echo) with { MaxConnections = 1, MaxFrameBytes = 1000 });

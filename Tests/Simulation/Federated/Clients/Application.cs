@@ -24,7 +24,7 @@ internal abstract class Application(World world)
         {
             _client?.Dispose();
             var gateway = world.Random.Pick(world.GatewaysOf(region));
-            _client = new(world, region) { Software = Software, Server = (gateway, MachineConfig.GatewayPort) };
+            _client = new(world, region) { Software = Software, Server = (gateway, MachineConfig.GatewayPort), Zone = gateway.Zone };
             Restart();
         }
 

@@ -41,6 +41,9 @@ internal class KafkaClient(World world, string region) : IDisposable
     /// <summary>The library that it names to the gateway; null for none.</summary>
     public string? Software { get; init; }
 
+    /// <summary>The zone in its client id; null for none. Audits have none, so they read from leaders.</summary>
+    public string? Zone { get; init; }
+
     /// <summary>Its credential; null on the open listener.</summary>
     public BrokerAccess? Access { get; init; }
 
@@ -106,7 +109,8 @@ internal class KafkaClient(World world, string region) : IDisposable
         {
             if (_frames is null)
             {
-                _frames = new(_stream = await TcpStream.ConnectAsync($"{Server.Machine.Address}", Server.Port, timeout.Token), "simulated");
+                var id = Zone is null ? "simulated" : $"simulated,zone={Zone}";
+                _frames = new(_stream = await TcpStream.ConnectAsync($"{Server.Machine.Address}", Server.Port, timeout.Token), id);
                 var hello = new ApiVersionsRequest { ClientSoftwareName = Software ?? "", ClientSoftwareVersion = "1" };
                 await (Software is null ? Task.CompletedTask
                     : _frames.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(hello, 3, timeout.Token));

@@ -50,6 +50,7 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
             _connections[broker] = connection = new(World, broker.Region)
             {
                 Server = (broker, MachineConfig.SignInPort), Software = "apache-kafka-java", Access = followers.Access,
+                Zone = Server.Machine.Zone,
             };
         }
 

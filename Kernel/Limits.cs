@@ -288,10 +288,10 @@ public static partial class Limits
     /// <summary>Bytes of a chunk that an index in the object store describes. Only a chunk with a single batch comes near it.</summary>
     public const int MaxRemoteChunkBytes = MaxResponseFrameBytes;
 
-    /// <summary>Fetch sessions held at once (Kafka's max.incremental.fetch.session.cache.slots).</summary>
+    /// <summary>Fetch sessions of consumers for each 4 GiB of memory, unless max.incremental.fetch.session.cache.slots is set.</summary>
     public const int MaxFetchSessions = 1000;
 
-    /// <summary>Partitions of all fetch sessions together; each costs some 300 bytes. One request may name millions of partitions that do not exist.</summary>
+    /// <summary>Partitions of all consumers' fetch sessions, but at least a fifth of this in each shard. Each costs 300 bytes.</summary>
     public const int MaxFetchSessionPartitions = 500_000;
 
     /// <summary>
@@ -349,9 +349,6 @@ public static partial class Limits
 
     /// <summary>The highest log start of a partition that gets a new mirror on Apache Kafka. The broker checks an empty record for each offset before it.</summary>
     public const long MaxKafkaLogStart = 10_000_000_000;
-
-    /// <summary>Segment files that one node keeps open. Far below the file limit of a service (65,536 and up), far above the logs that are busy at once.</summary>
-    public const int MaxOpenSegmentFiles = 2048;
 
     /// <summary>
     /// Producers that one partition remembers. Kafka has no bound and can be filled with producer ids that are used once; beyond it the one

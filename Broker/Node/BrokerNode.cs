@@ -20,6 +20,7 @@ using Broker.Node.Transactions;
 using Broker.Node.Waiting;
 using Hosting;
 using Hosting.Durability;
+using Kernel;
 using Microsoft.Extensions.Logging;
 
 namespace Broker.Node;
@@ -48,7 +49,10 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     private BrokerNode(BrokerOptions options, DirectoryLock directoryLock, MetadataStore metadata, NodeListeners listeners, ClusterMember? cluster)
     {
-        Options = options;
+        var size = options.Size.WithProperties(name =>
+            metadata.Settings.Values([name]).FirstOrDefault(static value => value.Source != ConfigSource.Default).Value);
+        LogSize(options.Logger, size);
+        Options = options = options with { Size = size };
         _lock = directoryLock;
         Cluster = cluster;
         _listeners = listeners;
@@ -56,9 +60,11 @@ public sealed partial class BrokerNode : IAsyncDisposable
         Replication = new BrokerReplicas(options, metadata, Settings, () => cluster?.HasController != false);
         Tiering = new TieredStorage(options, metadata, () => Partitions!);
         Partitions = new PartitionTable(new PartitionTableOptions(
-            LogDirectoryOf(options), options.Flush, options.Clock, options.Logger, OnFailure)
+            LogDirectoryOf(options), options.Flush, options.Clock, options.Logger, OnFailure, options.Storage)
         {
             NodeId = options.NodeId,
+            FlusherThreads = size.FlushThreads,
+            OpenSegments = size.OpenSegments,
             OnAssigned = partition =>
             {
                 Replication.OnAssigned(partition);
@@ -76,8 +82,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
         ProducerIds = new ProducerIds(metadata, options.RegionSlot);
         Bundles = new BundleHolds(() => metadata.Image);
         Cleaner = new LogCleaner(Partitions, metadata, options, Bundles);
-        Wheel = new TimingWheel(options.Clock);
-        FetchSessions = new FetchSessions(options.Clock, Settings.Int("max.incremental.fetch.session.cache.slots"));
+        Wheel = new TimingWheel(options.Clock, size.Shards);
+        FetchSessions = new FetchSessions(options.Clock, size.FetchSessions, size.Shards);
         _isrCounts = new IsrCounts(options.NodeId);
         Groups = new GroupCoordinator(Partitions, metadata, Wheel, options.Clock, GroupSettings.Of(metadata.Settings), options.Logger)
         {
@@ -434,7 +440,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
         var settings = Settings;
         foreach (var (name, value) in Metadata.Configs.Values)
         {
-            if (BrokerConfigs.HasEffect(name) && settings.Find(name) is { } present && present != value)
+            var isComputed = !Options.Properties.ContainsKey(name) && SizeSetting.OfKafka.Any(size => size.Name == name);
+            if (!isComputed && BrokerConfigs.HasEffect(name) && settings.Find(name) is { } present && present != value)
             {
                 LogOverridden(Options.Logger, name, value, present);
             }
@@ -503,6 +510,9 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Critical, Message = "The disk under {Log} failed: it acknowledges nothing any more until the broker is started again.")]
     private static partial void LogFailure(ILogger logger, Exception failure, string log);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "Sized for {Size}")]
+    private static partial void LogSize(ILogger logger, ProcessSize size);
 
     [LoggerMessage(Level = LogLevel.Critical, Message = "Broker {NodeId} stops: {Reason}")]
     private static partial void LogStops(ILogger logger, int nodeId, string reason);

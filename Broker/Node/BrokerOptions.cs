@@ -107,6 +107,12 @@ public sealed record BrokerOptions
     /// <summary>When the broker acknowledges a record (log.flush).</summary>
     public FlushMode Flush { get; init; } = FlushMode.Batch;
 
+    /// <summary>The broker's threads, files and sessions. Kafka's properties override those for which Kafka has one.</summary>
+    public Kernel.ProcessSize Size { get; init; } = Kernel.ProcessSize.Small;
+
+    /// <summary>Tests replace the disk of the logs; null: the real one.</summary>
+    internal Storage.IStorage? Storage { get; init; }
+
     /// <summary>Where the node's log lines go.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
 

@@ -56,15 +56,29 @@ internal static partial class BrokerOptionsCheck
     /// </summary>
     private static IReadOnlyDictionary<string, string> PropertiesOf(BrokerOptions options)
     {
+        var all = new Dictionary<string, string>(options.Properties, StringComparer.Ordinal);
+        AddSizes(all, options);
         if (options.Controllers.Count == 0)
         {
-            return options.Properties;
+            return all;
         }
 
-        var all = new Dictionary<string, string>(options.Properties, StringComparer.Ordinal);
         all.TryAdd("broker.session.timeout.ms", "3000");
         all.TryAdd("broker.heartbeat.interval.ms", "500");
         return all;
+    }
+
+    /// <summary>Adds the computed sizes that differ from Kafka's defaults, so that DescribeConfigs shows them.</summary>
+    private static void AddSizes(Dictionary<string, string> properties, BrokerOptions options)
+    {
+        foreach (var setting in SizeSetting.OfKafka.Where(setting => options.Tiering is not null || setting.Name != SizeSetting.Uploads))
+        {
+            var value = setting.Get(options.Size).ToString(CultureInfo.InvariantCulture);
+            if (value != BrokerConfigs.Find(setting.Name)!.Default)
+            {
+                properties.TryAdd(setting.Name, value);
+            }
+        }
     }
 
     private static string? WhyRefused(BrokerOptions options)

@@ -52,7 +52,9 @@ try
         : null;
     using var store = line.Store?.Open(line.Options.Clock);
     var tiering = store is null ? null : new TieringOptions(store) { CacheBytes = line.CacheBytes ?? TieringOptions.DefaultCacheBytes };
-    await using var node = started = await BrokerNode.StartAsync(line.Options with { Logger = logs.CreateLogger("broker"), Tiering = tiering });
+    var size = Protocol.Transport.ThisProcess.Size with { Heaps = Hosting.Heaps.Count };
+    var options = line.Options with { Logger = logs.CreateLogger("broker"), Tiering = tiering, Size = size };
+    await using var node = started = await BrokerNode.StartAsync(options);
     Console.Out.WriteLine($"READY {node.EndPoints[0]} {node.ClusterId}");
     await Task.WhenAny(stop.Task, node.StoppedItself);
     await node.StopAsync();

@@ -178,6 +178,7 @@ public sealed class FederationHost : IAsyncDisposable
             Clock = clock,
             Loggers = loggers,
             Traces = traces,
+            Size = _options.Size,
             OwnRegions = _options.Regions,
             HoldsFeatureLevel = _options.HoldsFeatureLevel,
             MaxRoundTrip = _options.MaxRoundTrip,

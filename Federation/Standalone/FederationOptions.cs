@@ -52,6 +52,9 @@ public sealed record FederationOptions
     /// <summary>The largest round trip between regions, which leases and timeouts follow. Less than 300 ms counts as 300 ms.</summary>
     public TimeSpan MaxRoundTrip { get; init; }
 
+    /// <summary>The size of the process, before a broker's properties are applied. `fed run` computes it from the machine.</summary>
+    internal Kernel.ProcessSize Size { get; init; } = Kernel.ProcessSize.Small;
+
     /// <summary>`fed up`: `fed demo` may stop and start the regions, and the start logs only problems.</summary>
     internal bool IsDemo { get; init; }
 

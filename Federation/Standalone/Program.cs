@@ -1,8 +1,10 @@
 using System.CommandLine;
 using Federation.Cli;
+using Federation.Standalone.Run;
 using Federation.Standalone.Up;
 
 HttpClient.DefaultProxy = new ProxyExceptLoopback(HttpClient.DefaultProxy);
+RunCommand.OwnsProcess = true;
 ParseResult parsed;
 try
 {

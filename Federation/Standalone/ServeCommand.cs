@@ -40,6 +40,12 @@ internal static class ServeCommand
             Print(LogLevel.Information, heading);
         }
 
+        // A broker logs the size itself, because the settings in its cluster's metadata count too.
+        if (options.Regions.All(static region => region.Brokers.Count == 0))
+        {
+            loggers.CreateLogger("process").LogInformation("Sized for {Size}", options.Size);
+        }
+
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         using var onTerm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

@@ -9,4 +9,8 @@ public static partial class Limits
     /// <summary>Version 0.2.0 rewrote a coordinator's partition when it had this many times the size of its live state.</summary>
     [Obsolete("Has no effect: the log cleaner compacts the coordinators' partitions.")]
     public const int GroupLogGrowth = 4;
+
+    /// <summary>The segment files that a broker of version 0.2.0 kept open.</summary>
+    [Obsolete("Has no effect: see ProcessSize.OpenSegments.")]
+    public const int MaxOpenSegmentFiles = 2048;
 }

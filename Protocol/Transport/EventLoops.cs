@@ -8,7 +8,7 @@ namespace Protocol.Transport;
 /// </summary>
 public sealed class EventLoops : IDisposable
 {
-    private static readonly Lazy<EventLoops> SharedLoops = new(() => new(Environment.ProcessorCount));
+    private static readonly Lazy<EventLoops> SharedLoops = new(() => new(ThisProcess.Size.EventLoops));
 
     private readonly Loops.EventLoop[] _loops;
     private int _next = -1;
@@ -25,7 +25,7 @@ public sealed class EventLoops : IDisposable
         _loops = [.. Enumerable.Range(0, threads).Select(i => new Loops.EventLoop(platform, $"transport-{i}", time))];
     }
 
-    /// <summary>The loops of the process: one for each processor. Started when first asked for, never stopped.</summary>
+    /// <summary>The loops of the process: by default, one for each processor. Started when first asked for, never stopped.</summary>
     public static EventLoops Shared => SharedLoops.Value;
 
     /// <summary>True on a thread of these or any other loops: code that may block has no business here.</summary>

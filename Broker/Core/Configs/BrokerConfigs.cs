@@ -37,7 +37,7 @@ public static partial class BrokerConfigs
         "broker.session.timeout.ms", "broker.heartbeat.interval.ms", "initial.broker.registration.timeout.ms", "offsets.topic.replication.factor",
         "auto.leader.rebalance.enable", "leader.imbalance.check.interval.seconds",
         "log.cleaner.enable", "log.cleaner.backoff.ms", "log.cleaner.dedupe.buffer.size", "log.cleaner.io.buffer.load.factor", "log.cleaner.io.buffer.size",
-        "log.cleaner.io.max.bytes.per.second",
+        "log.cleaner.io.max.bytes.per.second", "log.cleaner.threads", "num.replica.fetchers", Kernel.SizeSetting.Uploads,
         "follower.replication.throttled.rate", "leader.replication.throttled.rate",
         "fetch.max.bytes", "replica.selector.class", "max.incremental.fetch.session.cache.slots", "log.retention.check.interval.ms",
         "replica.lag.time.max.ms", "replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "replica.fetch.wait.max.ms", "max.request.partition.size.limit",

@@ -20,6 +20,12 @@ public sealed class FetchSessionTable<TPartition>(Prng prng, int maxSessions = L
     private FetchSession<TPartition>? _oldest;
     private FetchSession<TPartition>? _newest;
 
+    /// <summary>For one of several tables: each id, less 1 and divided by the number of tables, leaves this table's index.</summary>
+    public (int Index, int Tables) Shard { get; init; } = (0, 1);
+
+    /// <summary>Whether a new session may evict sessions that are in use. It then also evicts all idle ones, to release memory.</summary>
+    public bool AlwaysMakesRoom { get; init; }
+
     public int Count => _byId.Count;
 
     /// <summary>Partitions of all sessions together.</summary>
@@ -35,7 +41,7 @@ public sealed class FetchSessionTable<TPartition>(Prng prng, int maxSessions = L
         var total = PartitionCount + partitions;
         for (var victim = _oldest; sessions >= maxSessions || total > maxPartitions; victim = victim.NewerSession)
         {
-            if (victim is null || !IsEvictable(victim, now))
+            if (victim is null || !(AlwaysMakesRoom || IsEvictable(victim, now)))
             {
                 return false;
             }
@@ -57,7 +63,8 @@ public sealed class FetchSessionTable<TPartition>(Prng prng, int maxSessions = L
             return false;
         }
 
-        while (_byId.Count >= maxSessions || PartitionCount + session.Count > maxPartitions)
+        while (_byId.Count >= maxSessions || PartitionCount + session.Count > maxPartitions
+            || (AlwaysMakesRoom && _oldest is { } oldest && IsEvictable(oldest, now)))
         {
             var victim = _oldest!;
             Remove(victim);
@@ -66,7 +73,7 @@ public sealed class FetchSessionTable<TPartition>(Prng prng, int maxSessions = L
 
         do
         {
-            session.Id = 1 + prng.Next(int.MaxValue);
+            session.Id = 1 + Shard.Index + (Shard.Tables * prng.Next(int.MaxValue / Shard.Tables));
         }
         while (!_byId.TryAdd(session.Id, session));
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Broker.Core.Cleaning;
 using Broker.Node.Bundles;
@@ -10,11 +11,12 @@ using Microsoft.Extensions.Logging;
 namespace Broker.Node.Cleaning;
 
 /// <summary>
-/// Compacts the broker's replicas of topics with cleanup.policy=compact, on a thread of its own. Each round cleans the logs that are due, the dirtiest first. If a log
+/// Compacts the broker's replicas of topics with cleanup.policy=compact, on threads of its own. Each round cleans the logs that are due, the dirtiest first. If a log
 /// cannot be cleaned, it is left out for some time.
 /// </summary>
 internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStore metadata, BrokerOptions options, BundleHolds bundles) : IDisposable
 {
+    private const int MinMapBytes = 1024 * 1024;
     private const int MinBufferBytes = 4096;
     private const int MaxBufferBytes = 64 * 1024 * 1024;
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
@@ -23,7 +25,7 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _running = new();
-    private Dictionary<Partition, Retry> _uncleanable = [];
+    private ConcurrentDictionary<Partition, Retry> _uncleanable = [];
     private Thread? _thread;
 
     public CleanerMetrics Metrics { get; } = new(options.Clock);
@@ -50,7 +52,7 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
             }
 
             var all = partitions.Topics.Where(static topic => topic.Settings.IsCompacted).SelectMany(static topic => topic.Replicas).Where(static log => log.IsOpen).ToList();
-            _uncleanable = all.Where(_uncleanable.ContainsKey).ToDictionary(static partition => partition, partition => _uncleanable[partition]);
+            _uncleanable = new(_uncleanable.IntersectBy(all, static retry => retry.Key));
             var plans = new List<(Partition Partition, CleaningPlan Plan)>();
             var heldBytes = 0L;
             foreach (var partition in all.Where(partition => !_uncleanable.TryGetValue(partition, out var retry) || retry.At <= options.Clock.Monotonic))
@@ -62,19 +64,15 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
                     heldBytes += partition.Log.Current!.Segments.SkipLast(1).Where(segment => segment.NextOffset > limit).Sum(static segment => (long)segment.SizeBytes);
                     if (!plan.IsDue)
                     {
-                        _uncleanable.Remove(partition);
+                        _uncleanable.TryRemove(partition, out _);
                     }
                 }
             }
 
             Metrics.NotePlans(plans.ConvertAll(static found => found.Plan), heldBytes);
-            var hasMore = false;
-            foreach (var (partition, _) in plans.Where(static found => found.Plan.IsDue)
-                .OrderByDescending(static found => found.Plan.Delay).ThenByDescending(static found => found.Plan.DirtyRatio))
-            {
-                hasMore |= Clean(partition);
-            }
-
+            var hasMore = CleanAll(new(plans.Where(static found => found.Plan.IsDue)
+                .OrderByDescending(static found => found.Plan.Delay).ThenByDescending(static found => found.Plan.DirtyRatio)
+                .Select(static found => found.Partition)));
             Metrics.NoteRound(_uncleanable.Count, _uncleanable.Keys.Sum(static partition => partition.SizeBytes));
             return hasMore;
         }
@@ -117,14 +115,38 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
         return Math.Min(mirrored, bundles.CleanableEnd(topic.Id, topic.Name, index));
     }
 
+    /// <summary>Cleans logs on up to log.cleaner.threads threads, with this one. Returns whether one needs another pass at once.</summary>
+    private bool CleanAll(ConcurrentQueue<Partition> due)
+    {
+        var settings = metadata.Settings;
+        var useful = Math.Min(due.Count, settings.Long("log.cleaner.dedupe.buffer.size") / MinMapBytes);
+        var threads = (int)Math.Clamp(useful, 1, options.Size.WithProperties(settings.Find).CleanerThreads);
+        var workers = Enumerable.Range(0, threads).Select(_ => new Task<bool>(Work, TaskCreationOptions.LongRunning)).ToList();
+        workers[1..].ForEach(static worker => worker.Start(TaskScheduler.Default));
+        workers[0].RunSynchronously(TaskScheduler.Default);
+        return Task.WhenAll(workers).GetAwaiter().GetResult().Contains(true);
+
+        bool Work()
+        {
+            var hasMore = false;
+            while (due.TryDequeue(out var partition))
+            {
+                hasMore |= Clean(partition, threads);
+            }
+
+            return hasMore;
+        }
+    }
+
     /// <summary>Returns whether the log needs another pass at once.</summary>
-    private bool Clean(Partition partition)
+    /// <param name="threads">As in Kafka, the threads share the memory for keys and the rate.</param>
+    private bool Clean(Partition partition, int threads)
     {
         var settings = metadata.Settings;
         double Fraction(string name) => double.Parse(settings.Find(name)!, CultureInfo.InvariantCulture);
-        var throttle = new CleanerThrottle(Fraction("log.cleaner.io.max.bytes.per.second"), options.Clock, _stop.Token);
+        var throttle = new CleanerThrottle(Fraction("log.cleaner.io.max.bytes.per.second") / threads, options.Clock, _stop.Token);
         var budget = new CleanerBudget(
-            settings.Long("log.cleaner.dedupe.buffer.size"),
+            settings.Long("log.cleaner.dedupe.buffer.size") / threads,
             Fraction("log.cleaner.io.buffer.load.factor"),
             Math.Clamp(settings.Int("log.cleaner.io.buffer.size"), MinBufferBytes, MaxBufferBytes),
             throttle.Spend);
@@ -135,7 +157,7 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
         }
 
         var took = options.Clock.Monotonic - since;
-        _uncleanable.Remove(partition);
+        _uncleanable.TryRemove(partition, out _);
         Metrics.NotePass(result, took, budget.MapBytes);
         LogCleaned(options.Logger, partition.Name.ToString(), result.Checkpoint.FirstDirtyOffset, result.ReadBytes, result.WrittenBytes, (long)took.TotalMilliseconds);
         return result.HasMore;

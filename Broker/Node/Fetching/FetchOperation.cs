@@ -45,6 +45,10 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
     /// <summary>Each request of a session has its own isolation level. It does not apply to followers.</summary>
     private bool ReadsCommitted => _request.IsolationLevel == ReadCommitted && _request.ReplicaId < 0;
 
+    /// <summary>Whether a follower or a link fetches. A gateway names the tenant of each connection, so its clients never count.</summary>
+    private bool IsReplication => _context.Connection.Tenant == LoopTenants.Own
+        && (_request.ReplicaId >= 0 || _context.ClientId.StartsWith("federation-link-", StringComparison.Ordinal));
+
     private int MinBytes => Math.Min(_request.MinBytes, Math.Min(_request.MaxBytes, services.MaxBytes));
 
     /// <summary>Handles a request, and releases its frame.</summary>
@@ -116,8 +120,9 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
         }
 
         _isFull = true;
-        _opensSession = _request.SessionEpoch == 0 && !_request.HasEndlessName && services.Sessions.HasRoom(_request.Parts.Length);
-        _session = _opensSession ? new WatchedSession(reusesPartitions: false) : _own;
+        _opensSession = _request.SessionEpoch == 0 && !_request.HasEndlessName
+            && services.Sessions.HasRoom(_request.Parts.Length, IsReplication);
+        _session = _opensSession ? new WatchedSession(reusesPartitions: false) { IsReplication = IsReplication } : _own;
         lock (_session.Gate)
         {
             _session.UsesTopicIds = Version >= 13;

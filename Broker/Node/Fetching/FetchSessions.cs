@@ -1,96 +1,136 @@
 using Broker.Core.Fetching;
 using Broker.Node.Apis;
 using Hosting;
+using Kernel;
 using Kernel.Machines;
+using Table = Broker.Core.Fetching.FetchSessionTable<Broker.Node.Fetching.WatchedPartition>;
 
 namespace Broker.Node.Fetching;
 
-/// <summary>The node's incremental fetch sessions. Thread-safe. Callers may hold a session's lock; these methods take none.</summary>
+/// <summary>
+/// The node's incremental fetch sessions, in tables that each have their own lock. Followers and links have their own tables, so consumers
+/// cannot take their sessions. Thread-safe. Callers may hold a session's lock; these methods take none.
+/// </summary>
 public sealed class FetchSessions
 {
-    private readonly Lock _lock = new();
+    /// <summary>One session must fit into a shard even if it has all partitions of a large cluster.</summary>
+    private const int MinShardPartitions = Limits.MaxFetchSessionPartitions / 5;
+
+    /// <summary>More than 100 brokers need with the most fetchers. Only abandoned sessions can fill such a table.</summary>
+    private const int MaxReplicationSessions = 10_000;
+
     private readonly Clock _clock;
-    private readonly FetchSessionTable<WatchedPartition> _table;
-    private readonly List<FetchSession<WatchedPartition>> _evicted = [];
+    private readonly int _shards;
 
-    /// <param name="maxSessions">Sessions held at once (max.incremental.fetch.session.cache.slots).</param>
+    // Those of consumers, then equally many of followers and links.
+    private readonly Table[] _tables;
+    private uint _opened;
+
+    /// <param name="maxSessions">Sessions of consumers held at once (max.incremental.fetch.session.cache.slots).</param>
     public FetchSessions(Clock clock, int maxSessions)
+        : this(clock, maxSessions, shards: 1)
     {
-        _clock = clock;
-
-        // The ids are unpredictable, so that a client cannot guess another client's session.
-        _table = new(new Prng(Entropy.Next()), maxSessions);
     }
 
-    /// <summary>Sessions that are open.</summary>
-    public int Count
+    internal FetchSessions(Clock clock, int maxSessions, int shards)
     {
-        get
+        (_clock, _shards, _tables) = (clock, shards, new Table[2 * shards]);
+
+        // The ids are unpredictable, so that a client cannot guess another client's session.
+        var partitions = Math.Max(MinShardPartitions, Limits.MaxFetchSessionPartitions / shards);
+        for (var i = 0; i < shards; i++)
         {
-            lock (_lock)
+            var sessions = (int)(((long)maxSessions + i) / shards);
+            _tables[i] = new(new Prng(Entropy.Next()), sessions, partitions) { Shard = (i, _tables.Length) };
+            _tables[shards + i] = new(new Prng(Entropy.Next()), MaxReplicationSessions)
             {
-                return _table.Count;
-            }
+                Shard = (shards + i, _tables.Length),
+                AlwaysMakesRoom = true,
+            };
         }
     }
 
+    /// <summary>Sessions that are open.</summary>
+    public int Count => _tables.Sum(static table =>
+    {
+        lock (table)
+        {
+            return table.Count;
+        }
+    });
+
     internal WatchedSession? Find(int id)
     {
-        lock (_lock)
+        var table = TableOf(id);
+        lock (table)
         {
-            return (WatchedSession?)_table.Find(id);
+            return (WatchedSession?)table.Find(id);
         }
     }
 
     /// <summary>Whether a session of so many partitions could be opened now.</summary>
-    internal bool HasRoom(int partitions)
+    internal bool HasRoom(int partitions, bool isReplication)
     {
-        lock (_lock)
+        foreach (var table in TablesFor(isReplication))
         {
-            return _table.HasRoom(partitions, _clock.Monotonic);
+            lock (table)
+            {
+                if (table.HasRoom(partitions, _clock.Monotonic))
+                {
+                    return true;
+                }
+            }
         }
+
+        return false;
     }
 
-    /// <summary>Opens a session and gives it an id. If others are evicted, a pool thread closes them, because this method must not take their locks.</summary>
+    /// <summary>Opens a session and gives it an id. A pool thread closes evicted ones, because this must not take their locks.</summary>
     internal bool TryOpen(WatchedSession session)
     {
-        lock (_lock)
+        var tables = TablesFor(session.IsReplication);
+        var (first, isOpen, evicted) = (Interlocked.Increment(ref _opened), false, new List<FetchSession<WatchedPartition>>());
+        for (var i = 0; i < _shards && !isOpen; i++)
         {
-            var opened = _table.TryOpen(session, _clock.Monotonic, _evicted);
-            foreach (var evicted in _evicted)
+            var table = tables[(int)((first + i) % _shards)];
+            lock (table)
             {
-                ThreadPool.UnsafeQueueUserWorkItem(static session => session.Close(), (WatchedSession)evicted, preferLocal: false);
+                isOpen = table.TryOpen(session, _clock.Monotonic, evicted);
             }
-
-            _evicted.Clear();
-            return opened;
         }
+
+        foreach (var old in evicted)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(static session => session.Close(), (WatchedSession)old, preferLocal: false);
+        }
+
+        return isOpen;
     }
 
-    /// <summary>Call this when a request uses a session. Returns false if the session does not exist any more, or has too many partitions now.</summary>
+    /// <summary>Call this when a request uses a session. Returns false if the session has ended, or has too many partitions now.</summary>
     internal bool Use(WatchedSession session)
     {
-        lock (_lock)
+        var table = TableOf(session.Id);
+        lock (table)
         {
-            return _table.Use(session, _clock.Monotonic);
+            return table.Use(session, _clock.Monotonic);
         }
     }
 
     /// <summary>Removes the session with this id and returns it; the caller must close it. Null if there is none.</summary>
-    internal WatchedSession? Remove(int id)
+    internal WatchedSession? Remove(int id) => Find(id) is { } session && Remove(session) ? session : null;
+
+    /// <summary>Forgets a session. Returns false if it is not there any more.</summary>
+    internal bool Remove(WatchedSession session)
     {
-        lock (_lock)
+        var table = TableOf(session.Id);
+        lock (table)
         {
-            return _table.Find(id) is { } session && _table.Remove(session) ? (WatchedSession)session : null;
+            return table.Remove(session);
         }
     }
 
-    /// <summary>Forgets a session, if it is still there.</summary>
-    internal void Remove(WatchedSession session)
-    {
-        lock (_lock)
-        {
-            _table.Remove(session);
-        }
-    }
+    private Table TableOf(int id) => _tables[unchecked((uint)id - 1) % _tables.Length];
+
+    private ReadOnlySpan<Table> TablesFor(bool isReplication) => new(_tables, isReplication ? _shards : 0, _shards);
 }

@@ -19,6 +19,9 @@ internal sealed class WatchedSession : FetchSession<WatchedPartition>
     /// <summary>The fetch that waits for records; null if none does. A new request of the session ends the wait of the last one.</summary>
     public FetchOperation? Waiting { get; set; }
 
+    /// <summary>Whether a follower or a link has the session. It then has the partitions of many tenants.</summary>
+    public bool IsReplication { get; init; }
+
     /// <summary>Whether the session has ended. Requests must not use it any more.</summary>
     public bool IsClosed { get; private set; }
 

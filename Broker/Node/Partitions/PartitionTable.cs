@@ -3,7 +3,6 @@ using Broker.Core.Fetching;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
 using Broker.Node.Storage;
-using Kernel;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 
@@ -35,7 +34,7 @@ public sealed class PartitionTable
         _services = new PartitionServices(
             options,
             storage,
-            new OpenFiles(Limits.MaxOpenSegmentFiles),
+            new OpenFiles(options.OpenSegments),
             new LogDirectory(storage, options.LogDirectory, options.Logger),
             new FlushQueue(options.FlusherThreads),
             Metrics);

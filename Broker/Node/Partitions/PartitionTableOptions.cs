@@ -43,11 +43,14 @@ public sealed record PartitionTableOptions(
     /// <summary>Time between two searches for segments that retention takes (log.retention.check.interval.ms).</summary>
     public TimeSpan RetentionCheckInterval { get; init; } = TimeSpan.FromMinutes(5);
 
+    /// <inheritdoc cref="Kernel.ProcessSize.OpenSegments"/>
+    internal int OpenSegments { get; init; } = Kernel.ProcessSize.Small.OpenSegments;
+
     /// <summary>Null if the broker has no object store. Then tiered logs keep all records on the disk.</summary>
     internal Tiering.TierServices? Tiering { get; init; }
 
     /// <summary>Syncs that may run at once. Measured in docs/decisions/0001-group-commit.md. Simulations set 0 and call <see cref="IFlushable.Flush"/> themselves.</summary>
-    internal int FlusherThreads { get; init; } = 4;
+    internal int FlusherThreads { get; init; } = Kernel.ProcessSize.Small.FlushThreads;
 
     /// <summary>Aborted transactions in one file of a partition's index. Simulations set a small number.</summary>
     internal int AbortedPerFile { get; init; } = Kernel.Limits.AbortedTransactionsPerFile;

@@ -3,12 +3,13 @@ using Broker.Core.Metadata;
 using Broker.Core.Replication;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
+using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 
 namespace Broker.Node.Replication;
 
 /// <summary>
-/// Runs this broker's part of replication: a fetcher for each broker that leads partitions which this one follows, the ISR changes for the controller, and a
+/// Runs this broker's part of replication: fetchers for each broker that leads partitions which this one follows, the ISR changes for the controller, and a
 /// timer that finds followers that have fallen behind and partitions that this broker cannot store. Starts nothing if there are no other replicas.
 /// </summary>
 internal sealed class BrokerReplicas : IAsyncDisposable
@@ -22,7 +23,7 @@ internal sealed class BrokerReplicas : IAsyncDisposable
     private readonly Func<bool> _hasController;
     private readonly TimeSpan _tick;
     private readonly Lock _lock = new();
-    private readonly Dictionary<int, ReplicaFetcher> _fetchers = [];
+    private readonly Dictionary<(int Leader, int Number), ReplicaFetcher> _fetchers = [];
     private readonly Dictionary<Partition, int> _sources = [];
     private readonly HashSet<Partition> _replicated = [];
     private ITimer? _timer;
@@ -59,17 +60,18 @@ internal sealed class BrokerReplicas : IAsyncDisposable
             }
 
             var source = partition is { Role: ReplicaRole.Follower, IsDeleted: false } ? partition.Leader : PartitionImage.NoLeader;
+            var number = FetcherOf(partition);
             if (_sources.TryGetValue(partition, out var before) && before != source)
             {
-                _fetchers[before].Remove(partition);
+                _fetchers[(before, number)].Remove(partition);
                 _sources.Remove(partition);
             }
 
             if (source != PartitionImage.NoLeader)
             {
-                if (!_fetchers.TryGetValue(source, out var fetcher))
+                if (!_fetchers.TryGetValue((source, number), out var fetcher))
                 {
-                    _fetchers.Add(source, fetcher = new ReplicaFetcher(source, _settings));
+                    _fetchers.Add((source, number), fetcher = new ReplicaFetcher(source, _settings));
                 }
 
                 _sources[partition] = source;
@@ -104,6 +106,10 @@ internal sealed class BrokerReplicas : IAsyncDisposable
         _timer?.Dispose();
         await Task.WhenAll(fetchers.Select(static fetcher => fetcher.DisposeAsync().AsTask())).ConfigureAwait(false);
     }
+
+    /// <summary>A hash, because a broker leads every n-th partition: a remainder of the index could give one fetcher all of them.</summary>
+    private int FetcherOf(Partition partition) =>
+        new Prng(((ulong)(uint)partition.Topic.Id.GetHashCode() << 32) | (uint)partition.Index).Next(_options.Size.ReplicaFetchers);
 
     private BrokerEndPoint? FindBroker(int nodeId) => _metadata.Image.Brokers.GetValueOrDefault(nodeId)?.EndPointFor(null);
 

@@ -12,10 +12,7 @@ namespace Broker.Node.Tiering;
 /// <summary>A broker's tiered storage: runs each <see cref="PartitionTier"/> on the thread pool, and limits what they do at once. Without a store, it only reports. Thread-safe.</summary>
 internal sealed partial class TieredStorage : IAsyncDisposable
 {
-    /// <summary>Each transfer has a whole remote segment in memory.</summary>
-    private const int TransfersAtOnce = 3;
-
-    /// <summary>The other actions are small requests, or write small files.</summary>
+    /// <summary>For small requests, and actions that write small files.</summary>
     private const int ActionsAtOnce = 16;
 
     /// <summary>An upload below this size counts as a small request.</summary>
@@ -27,7 +24,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     private readonly StoreUpkeep? _upkeep;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Task, bool> _running = new();
-    private readonly SemaphoreSlim _transfers = new(TransfersAtOnce);
+    private readonly SemaphoreSlim _transfers;
     private readonly SemaphoreSlim _actions = new(ActionsAtOnce);
     private readonly Lock _rateLock = new();
     private readonly ByteRate _copyRate = new();
@@ -35,6 +32,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     public TieredStorage(BrokerOptions options, MetadataStore metadata, Func<PartitionTable> partitions)
     {
         (_options, _metadata, _partitions) = (options, metadata, partitions);
+        _transfers = new(options.Size.Uploads);
         if (options.Tiering is not { } tiering)
         {
             return;

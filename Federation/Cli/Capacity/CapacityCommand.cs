@@ -40,6 +40,12 @@ internal static class CapacityCommand
         new("--broker-replicas", Count, (1, 1e6), static i => i.MaxBrokerReplicas, static (i, v) => i with { MaxBrokerReplicas = v }, "the most replicas on one broker"),
         new("--cluster-brokers", Count, (1, 10_000), static i => i.MaxClusterBrokers, static (i, v) => i with { MaxClusterBrokers = v }, "the most brokers in one cluster"),
         new("--cluster-partitions", Count, (1, 1e7), static i => i.MaxClusterPartitions, static (i, v) => i with { MaxClusterPartitions = v }, "the most partitions in one cluster"),
+        new("--processors", Count, (1, 4096), static i => i.Processors, static (i, v) => i with { Processors = v },
+            "a machine's processors"),
+        new("--memory", Bytes, (64 << 20, 1e14), static i => i.MemoryBytes, static (i, v) => i with { MemoryBytes = v },
+            "a machine's memory, or 75 % of a container's"),
+        new("--open-files", Count, (256, 2e9), static i => i.OpenFiles, static (i, v) => i with { OpenFiles = v },
+            "a process's limit of open files"),
     ];
 
     public static Command Build()
@@ -69,6 +75,7 @@ internal static class CapacityCommand
 
         Print(["OPTION", "VALUE", "MEANING"], plan.Assumptions.Select(static one => new[] { one.Option, one.IsDefault ? $"{one.Value} (default)" : one.Value, one.Meaning }));
         Print(["STEP", "RESULT", "ARITHMETIC"], plan.Steps.Select(static step => new[] { step.Name, Amount.Of(step.Value, step.Unit).Text, step.Arithmetic }));
+        to.WriteLine($"Each process is sized for {input.ProcessSize}.");
         to.WriteLine(Summary(plan));
         foreach (var warning in plan.Warnings)
         {

@@ -40,6 +40,16 @@ internal sealed record CapacityInput
     /// <summary>A broker's network, in each direction.</summary>
     public double NetworkBitsPerSecond { get; init; } = 25e9;
 
+    public double Processors { get; init; } = 16;
+
+    public double MemoryBytes { get; init; } = 64L << 30;
+
+    /// <summary>As in the systemd unit.</summary>
+    public double OpenFiles { get; init; } = 1_048_576;
+
+    /// <summary>The size that `fed run` gives a process on such a machine.</summary>
+    public Kernel.ProcessSize ProcessSize => Kernel.ProcessSize.Of(new((int)Processors, (long)MemoryBytes, (int)OpenFiles));
+
     public double DiskBytes { get; init; } = 16e12;
 
     public double DiskBytesPerSecond { get; init; } = 2e9;

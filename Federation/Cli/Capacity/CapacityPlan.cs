@@ -33,6 +33,9 @@ internal sealed record CapacityPlan
     /// <summary>The limits of one federation that the plan exceeds, each with what helps.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>What a process computes for its machine, by the names of the settings.</summary>
+    public IReadOnlyDictionary<string, int> ProcessSize { get; init; } = new Dictionary<string, int>();
+
     /// <summary>The options, with the defaults of those that were not given.</summary>
     public IReadOnlyList<CapacityAssumption> Assumptions { get; init; } = [];
 

@@ -30,7 +30,8 @@ internal sealed class CapacityPlanner
     public static CapacityPlan Plan(CapacityInput input)
     {
         var plan = WhyImpossible(input) is { } why ? throw new InvalidDataException(why) : new CapacityPlanner(input).Calculate();
-        return plan with { Warnings = [.. WarningsOf(plan)] };
+        var sizes = SizeSetting.All.ToDictionary(static setting => setting.Name, setting => setting.Get(input.ProcessSize));
+        return plan with { Warnings = [.. WarningsOf(plan)], ProcessSize = sizes };
     }
 
     private static IEnumerable<string> WarningsOf(CapacityPlan plan)

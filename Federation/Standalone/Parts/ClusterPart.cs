@@ -207,6 +207,7 @@ internal sealed class ClusterPart : IRegionPart
         Controllers = [.. role.Controllers.Select(static c => new NodeAddress(c.NodeId, c.Address.Host, c.Address.Port))],
         IsOnlyController = role.IsOnlyController,
         HoldsFeatureLevel = context.Federation.HoldsFeatureLevel,
+        Size = context.Federation.Size,
         RegionSlot = context.Slot,
         FederationSecret = () => context.Federation.Secret,
         NeedsApiProofs = () => context.Ledger.HasApiProofs,

@@ -82,6 +82,9 @@ public sealed record FederationContext
     /// <inheritdoc cref="FederationOptions.HoldsFeatureLevel"/>
     internal bool HoldsFeatureLevel { get; init; }
 
+    /// <inheritdoc cref="FederationOptions.Size"/>
+    internal Kernel.ProcessSize Size { get; init; } = Kernel.ProcessSize.Small;
+
     /// <summary>Where this process stores how far it has compared mirrors with their homes; null if it does not.</summary>
     internal string? VerificationFolder { get; init; }
 

@@ -7,7 +7,7 @@ namespace Federation.Standalone.Run;
 
 /// <summary>Reads `broker`: this process's node of one of the region's clusters, which is a broker, a controller, or both.</summary>
 /// <param name="region">The region's name. It is also the name of the default cluster, and a cluster's name is its id if the file names none.</param>
-internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, string region, string? zone)
+internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, string region, string? zone, Kernel.ProcessSize size)
 {
     /// <param name="data">The data folder of the process.</param>
     /// <param name="isBroker">Whether this process has the role broker.</param>
@@ -25,6 +25,7 @@ internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, 
 
         var section = broker.Section("properties");
         var properties = BrokerProperties.Read(section, isUsed: isBroker || isController, isAlone: controllers.Count == 0);
+        SizeReader.CheckProperties(section, properties, size.Machine);
         var (tiering, hasStore) = TieringReader.Read(broker.Section("tiering"), isBroker);
         if (isBroker && Kernel.Choice.Find(properties.GetValueOrDefault(TieringReader.SystemProperty), "true", "false") is { } word && (word == "true") != hasStore)
         {

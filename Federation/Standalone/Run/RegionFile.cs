@@ -6,6 +6,7 @@ using Federation.Core.Regions;
 using Federation.Standalone.Regions;
 using Kernel;
 using Kernel.Ids;
+using Protocol.Transport;
 using QuotaService.Service.Store;
 
 namespace Federation.Standalone.Run;
@@ -71,7 +72,9 @@ internal sealed class RegionFile
         var data = ReadDataFolder();
         var folder = Path.Combine(data, _region);
         var zone = ZoneReader.ReadZone(_root);
-        var broker = new BrokerReader(_root.Section("broker"), _listeners, _region, zone).Read(data, Has("broker"), Has("controller"));
+        var size = SizeReader.Read(_root, ThisProcess.Measure());
+        var broker = new BrokerReader(_root.Section("broker"), _listeners, _region, zone, size)
+            .Read(data, Has("broker"), Has("controller"));
         var gateway = ReadGateway(zone);
         var linkSection = _root.Section("link");
         var link = _listeners.Read(linkSection, ("link", 18080));
@@ -168,6 +171,7 @@ internal sealed class RegionFile
             Witness = witness,
             HoldsFeatureLevel = _root.Choice("feature-level", false, ("auto", false), ("hold", true)),
             MaxRoundTrip = ReadRoundTrip(),
+            Size = size,
             Tls = _tls,
             OperatorsFile = operators,
             AdminToken = adminToken,

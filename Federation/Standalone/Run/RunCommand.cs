@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Federation.Standalone.Up;
+using Hosting;
+using Protocol.Transport;
 
 namespace Federation.Standalone.Run;
 
@@ -13,6 +15,9 @@ internal static class RunCommand
     private static readonly Option<bool> Check = new("--check") { Description = "Only check the configuration" };
 
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "More log lines" };
+
+    /// <summary>Whether the command has the process for itself, and so may size it. Tests run it within theirs.</summary>
+    public static bool OwnsProcess { get; set; }
 
     public static Command Build()
     {
@@ -31,6 +36,13 @@ internal static class RunCommand
 
         var file = ConfigFile.Read(path, Environment.GetEnvironmentVariables());
         var (options, mistakes) = RegionFile.Read(file);
+        if (OwnsProcess && options is not null && !parsed.GetValue(Check))
+        {
+            Heaps.RestartWith(options.Size.Heaps);
+            options = options with { Size = options.Size with { Heaps = Heaps.Count } };
+            ThisProcess.Size = options.Size;
+        }
+
         var overrides = file.Overridden.Count == 0 ? null
             : $"{path}: {string.Join(", ", file.Overridden.Select(static name => $"{ConfigFile.VariableOf(name)} overrides `{name}`"))}";
         foreach (var mistake in mistakes)

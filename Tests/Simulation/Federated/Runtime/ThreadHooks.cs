@@ -103,6 +103,10 @@ internal static class ThreadHooks
     [Hook(typeof(LongWork), nameof(LongWork.RunAsync))]
     public static Task RunLongWork(string tenant, Action work, CancellationToken cancel) => Task.Run(work, cancel);
 
+    /// <summary>A run must not depend on the real machine.</summary>
+    [Hook(typeof(ThisProcess), nameof(ThisProcess.Measure))]
+    public static Kernel.MachineSize Measure() => Kernel.ProcessSize.Small.Machine;
+
     /// <summary>The signals of the real process are not for the virtual ones.</summary>
     [Hook(typeof(PosixSignalRegistration), nameof(PosixSignalRegistration.Create))]
     public static PosixSignalRegistration? HandleSignal(PosixSignal signal, object handler) => null;

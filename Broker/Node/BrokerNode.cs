@@ -332,6 +332,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         metrics.Write("broker_appended_batches_total", "counter", "Batches written to logs.", Partitions.Metrics.BatchesAppended);
         metrics.Write("broker_log_syncs_total", "counter", "Syncs of logs to the disk that succeeded.", Partitions.Metrics.Syncs);
         metrics.Write("broker_open_segment_files", "gauge", "Segment files that are open.", Partitions.OpenFileCount);
+        metrics.Write("broker_cold_reads_total", "counter", "Reads of fetches that waited for the disk.", Partitions.Metrics.ColdReads);
         metrics.Write("broker_failed_logs", "gauge", "Logs that failed and acknowledge nothing until the broker is started again.", Volatile.Read(ref _failedLogs));
         metrics.Write("broker_refused_appends_total", "counter", "Appends that the disk refused.", Partitions.RefusedAppends);
         metrics.Write("broker_metadata_version", "gauge", "Records that led to the cluster's metadata.", image.Version);

@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Protocol.Transport.Files;
 using Protocol.Transport.Sockets;
 using Protocol.Wire.Codec;
 
@@ -23,6 +24,9 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
     /// <summary>Shorter ranges are copied, so that many of them leave with one call to the kernel (docs/decisions/0033-path-of-records.md).</summary>
     internal const int MinSendFileBytes = 32 * 1024;
 
+    /// <summary>So long after bytes were found in the page cache, they count as still being there.</summary>
+    private const int CachedForMs = 200;
+
     // Keeps MoveToMemory from releasing the file during a read.
     private readonly Lock _gate = new();
     private readonly IFileLease? _truncations = lease as IFileLease;
@@ -30,6 +34,7 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
     private byte[]? _copy;
     private Exception? _failure;
     private volatile bool _isReleased;
+    private long _cachedUntilMs;
 
     /// <summary>The file, open for reading.</summary>
     public SafeFileHandle File => file;
@@ -39,6 +44,9 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
 
     /// <summary>The length of the range.</summary>
     public int LengthBytes => lengthBytes;
+
+    /// <summary>Says that the page cache has the range now, so that sending it soon needs no further check.</summary>
+    public bool IsCached { init => _cachedUntilMs = value ? Environment.TickCount64 + CachedForMs : 0; }
 
     /// <summary>False after <see cref="MoveToMemory"/> and <see cref="Dispose"/>.</summary>
     internal bool HoldsFile => !_isReleased;
@@ -61,6 +69,7 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
         {
             if (_copy is null)
             {
+                ThrowIfCold(from);
                 return _failure is null ? Read(from, wanted) : throw new IOException(_failure.Message, _failure);
             }
 
@@ -82,12 +91,14 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
                 return StreamSocket.Unsupported;
             }
 
+            using var scope = DiskReads.Forbid();
             CheckIntact();
+            ThrowIfCold(from);
             return socket.SendFile(this, from);
         }
     }
 
-    /// <summary>Copies the range to memory and releases the file, also while the slice is being sent. If the copy fails, so do later reads. Blocks; call it once.</summary>
+    /// <summary>Copies the range to memory and releases the file, also while the slice is being sent. If the copy fails, so do later reads. Blocks.</summary>
     internal void MoveToMemory()
     {
         if (_isReleased)
@@ -120,6 +131,16 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
         return read > 0 ? read : throw new EndOfStreamException($"the file ends {lengthBytes - from} bytes before the end of the slice");
     }
 
+    /// <summary>While a slow client keeps the slice waiting, the kernel may drop its pages.</summary>
+    private void ThrowIfCold(int from)
+    {
+        if (!_isReleased && DiskReads.IsForbidden && Environment.TickCount64 is var now && now >= _cachedUntilMs)
+        {
+            var isCached = PageCache.Contains(file, offset + from, lengthBytes - from);
+            _cachedUntilMs = isCached ? now + CachedForMs : throw new ColdReadException(MoveToMemory);
+        }
+    }
+
     private void CheckIntact()
     {
         if (_truncations?.IsIntactBefore(offset + lengthBytes) == false)
@@ -132,8 +153,8 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
     {
         lock (_gate)
         {
-            // If the slice was disposed while it was copied, the new copy is released instead.
-            if (copy is null || !_isReleased)
+            // If the slice was disposed or moved while it was copied, the new copy is released instead.
+            if ((copy is null && failure is null) || !_isReleased)
             {
                 (_copy, copy, _failure, _isReleased) = (copy, _copy, failure, true);
             }

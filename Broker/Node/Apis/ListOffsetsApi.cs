@@ -2,6 +2,7 @@ using Broker.Node.Partitions;
 using Broker.Node.Tiering;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport.Files;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using AnsweredPartition = Protocol.Wire.Messages.ListOffsetsResponse.ListOffsetsTopicResponse.ListOffsetsPartitionResponse;
@@ -31,14 +32,14 @@ public sealed partial class ListOffsetsApi(PartitionTable partitions, Func<TimeS
     private static readonly TimeSpan RepairPause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// A search by time may read a whole segment, which can take long. So it runs on a pool thread, because the connection's thread must not wait for
-    /// the disk.
+    /// A search by time may read a whole segment, so it begins on a thread that may wait for the disk.
     /// </summary>
     protected override ValueTask<ListOffsetsResponse?> HandleAsync(RequestContext context, ListOffsetsRequest request)
     {
         var version = context.Version;
+        Task<ListOffsetsResponse?> Search() => SearchAsync(request, version, context.Closed);
         return request.Topics.Exists(static topic => topic.Partitions.Exists(static asked => asked.Timestamp is >= 0 or MaxTimestamp))
-            ? new(Task.Run(() => SearchAsync(request, version, context.Closed)))
+            ? new(DiskReads.RunAsync(ColdReader.TenantOf(request.Topics[0].Name), Search).Unwrap())
             : AnswerAsync(request, version, CancellationToken.None);
     }
 

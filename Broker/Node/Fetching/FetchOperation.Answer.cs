@@ -40,13 +40,23 @@ internal sealed partial class FetchOperation
         }
     }
 
+    /// <summary>Continues a fetch that waits for the disk. The caller holds the session's lock.</summary>
+    public void ResumeReading()
+    {
+        if (_state == State.Reading)
+        {
+            _state = State.Waiting;
+            FinishSoon();
+        }
+    }
+
     public override void Execute()
     {
         lock (_session.Gate)
         {
-            if (_state == State.Woken)
+            if (_state == State.Woken && !TryFinish(mayPause: true))
             {
-                Finish();
+                return;
             }
         }
 
@@ -91,7 +101,11 @@ internal sealed partial class FetchOperation
             return Later();
         }
 
-        Finish();
+        if (!TryFinish(mayPause: true))
+        {
+            return Later();
+        }
+
         return _fault is null ? AnswerNow(_answer) : AnswerNow(ValueTask.FromException<Answer>(_fault));
     }
 
@@ -131,35 +145,49 @@ internal sealed partial class FetchOperation
     /// </summary>
     private void FinishHere()
     {
+        ResumeReading();
         FinishSoon();
         if (_state == State.Woken)
         {
-            Finish();
+            TryFinish(mayPause: false);
         }
     }
 
     /// <summary>
-    /// Reads the partitions that are due, builds the response, and prepares the session for the next request. Called once. The caller holds
-    /// the session's lock.
+    /// Reads the partitions that are due, builds the response, and prepares the session for the next request. Returns false if it has
+    /// to wait for the disk first. The caller holds the session's lock.
     /// </summary>
-    private void Finish()
+    /// <param name="mayPause">If false, partitions that wait for the disk get no records in this response.</param>
+    private bool TryFinish(bool mayPause)
     {
         // A consumer that asks for more than one byte has chosen to get its records later.
-        var isTimed = _state == State.Woken && _request.ReplicaId < 0 && MinBytes == 1;
+        var isTimed = _state == State.Woken && _paused is null && _request.ReplicaId < 0 && MinBytes == 1;
         _state = State.Finished;
         if (_session.Waiting == this)
         {
             _session.Waiting = null;
         }
 
+        var isClosed = _context.Closed.IsCancellationRequested;
         try
         {
-            _answer = _context.Closed.IsCancellationRequested ? Answer.Close : Encode();
+            // A follower or a link does not wait for one tenant's records: the next fetch of its session gets them.
+            if (!isClosed && !TryReadDue(mayPause && !_session.IsReplication))
+            {
+                (_state, _session.Waiting) = (State.Reading, this);
+                return false;
+            }
+
+            _answer = isClosed ? Answer.Close : Encode();
         }
         catch (Exception e)
         {
-            // This closes the connection. Release the records that were read.
+            // This closes the connection.
             _fault = e;
+        }
+
+        if (isClosed || _fault is not null)
+        {
             foreach (var partition in _answered)
             {
                 partition.Records.External?.Dispose();
@@ -181,11 +209,12 @@ internal sealed partial class FetchOperation
         {
             _session.UnwatchAll();
         }
+
+        return true;
     }
 
     private Answer Encode()
     {
-        ReadDue();
         if (_opensSession && !services.Sessions.TryOpen(_session))
         {
             _opensSession = false;
@@ -200,16 +229,21 @@ internal sealed partial class FetchOperation
     private bool MustWait(WatchedPartition partition) =>
         partition is { IsFollower: true, Found: { } source } && services.Throttle?.DelayOf(source, _request.ReplicaId) > TimeSpan.Zero;
 
-    private void ReadDue()
+    private bool TryReadDue(bool mayPause)
     {
-        var budget = new FetchBudget(_request.MaxBytes, services.MaxBytes);
-        var last = _session.LastDue;
-        for (var partition = _session.FirstDue; partition is not null;)
+        var (first, last, budget) = _paused ?? (_session.FirstDue, _session.LastDue, new(_request.MaxBytes, services.MaxBytes));
+        for (var partition = first; partition is not null;)
         {
             var next = partition == last ? null : WatchedSession.DueAfter(partition);
             partition.IsHeldBack = MustWait(partition);
             partition.ReadsCommitted = ReadsCommitted;
-            PartitionFetch.Read(partition, ref budget, Version);
+            PartitionFetch.Read(partition, ref budget, Version, mayBlock: false);
+            if (partition.IsCold && mayPause)
+            {
+                _paused = (partition, last, budget);
+                return false;
+            }
+
             if (partition is { IsFollower: true, Found: { } source })
             {
                 services.Throttle?.Count(source, _request.ReplicaId, partition.Records.LengthBytes);
@@ -245,6 +279,7 @@ internal sealed partial class FetchOperation
         }
 
         ListMissingLast();
+        return true;
     }
 
     /// <summary>Puts the partitions in Kafka's order: first those that were read, then those with an unknown topic id, then the other unknown ones.</summary>

@@ -30,6 +30,9 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
     private Answer _answer;
     private Exception? _fault;
 
+    // Where reading continues after a wait for the disk.
+    private (WatchedPartition? Next, WatchedPartition? Last, FetchBudget Budget)? _paused;
+
     private enum State
     {
         Preparing,
@@ -37,6 +40,9 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
 
         /// <summary>The wait has ended. A pool thread will send the response.</summary>
         Woken,
+
+        /// <summary>Some partitions have been read, and the next one waits for the disk.</summary>
+        Reading,
         Finished,
     }
 
@@ -101,6 +107,7 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
         _closed = default;
         _answer = default;
         _fault = null;
+        _paused = null;
         pool.Return(this);
     }
 

@@ -61,7 +61,7 @@ internal static class PartitionFetch
             return (!IsExpected(partition, found) && offset > found.LogEndOffset) || (found.IsIsolated && !partition.IsFollower) ? -1 : 0;
         }
 
-        if (partition.IsHeldBack || (!partition.IsFollower && !found.IsCaughtUp))
+        if (partition.IsHeldBack || partition.AwaitsDisk || (!partition.IsFollower && !found.IsCaughtUp))
         {
             return 0;
         }
@@ -80,12 +80,14 @@ internal static class PartitionFetch
     }
 
     /// <summary>Reads the partition into its answer fields.</summary>
-    public static void Read(WatchedPartition partition, ref FetchBudget budget, short version)
+    /// <param name="mayBlock">If false, the result may be <see cref="WatchedPartition.IsCold"/>.</param>
+    public static void Read(WatchedPartition partition, ref FetchBudget budget, short version, bool mayBlock = true)
     {
+        partition.IsCold = false;
         partition.Records = WireRecords.Empty;
         partition.Aborted = null;
         partition.Diverging = (-1, -1);
-        partition.Error = ReadFound(partition, ref budget, version);
+        partition.Error = ReadFound(partition, ref budget, version, mayBlock);
         if (partition.Error != ErrorCode.None)
         {
             partition.HighWatermark = partition.LastStableOffset = partition.ReadableEnd = partition.PreferredReplica = -1;
@@ -117,7 +119,7 @@ internal static class PartitionFetch
         }
     }
 
-    private static ErrorCode ReadFound(WatchedPartition partition, ref FetchBudget budget, short version)
+    private static ErrorCode ReadFound(WatchedPartition partition, ref FetchBudget budget, short version, bool mayBlock)
     {
         if (partition.Found is not { } found)
         {
@@ -197,9 +199,9 @@ internal static class PartitionFetch
             return ErrorCode.UnknownServerError;
         }
 
-        var slice = partition.IsFollower
-            ? found.ReadForFollower(partition.FetchOffset, partition.IsHeldBack ? 0 : limit, budget.MinOneBatch && !partition.IsHeldBack)
-            : found.Read(partition.FetchOffset, limit, budget.MinOneBatch, partition.ReadsCommitted);
+        var (maxBytes, minOneBatch) = partition.IsHeldBack ? (0, false) : (limit, budget.MinOneBatch);
+        var read = new LogRead(partition.FetchOffset, maxBytes, minOneBatch, partition.IsFollower, partition.ReadsCommitted);
+        var slice = mayBlock ? read.From(found, mayBlock) : partition.Read(found, read);
 
         // No lock covers both the check above and the read. A log that was truncated between them may have other records at this offset.
         if (IsWrongEpoch(partition, found))
@@ -213,6 +215,7 @@ internal static class PartitionFetch
             partition.HighWatermark = slice.HighWatermark;
             partition.LastStableOffset = slice.LastStableOffset;
             partition.Aborted = slice.Aborted;
+            partition.IsCold = slice.IsCold;
             partition.ReadableEnd = slice.ReadableEnd;
             partition.LogStartOffset = slice.LogStartOffset;
             partition.Records = slice.Records.IsNull ? WireRecords.Empty : slice.Records;

@@ -9,6 +9,8 @@ namespace Broker.Node.Fetching;
 /// <summary>A partition of a fetch session on this node, with the results of the current fetch. Guarded by its session's lock.</summary>
 internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
 {
+    private ColdReader? _cold;
+
     /// <summary>The session that it stands in.</summary>
     public required WatchedSession Session { get; set; }
 
@@ -59,6 +61,12 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
     /// <summary>Whether the records at the fetch offset had not arrived from the object store at the last look.</summary>
     public bool AwaitsDownload { get; set; }
 
+    /// <summary>Whether a thread reads the next records from the disk.</summary>
+    public bool AwaitsDisk => _cold is { IsReading: true };
+
+    /// <summary>Whether the last read left out the records. Then <see cref="WatchedSession.OnDiskRead"/> follows.</summary>
+    public bool IsCold { get; set; }
+
     /// <summary>Bytes that count towards the fetch's min_bytes.</summary>
     public long CountedBytes { get; set; }
 
@@ -88,10 +96,24 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
     /// <inheritdoc/>
     public void OnReadable() => Session.OnReadable(this);
 
+    /// <summary>Reads without waiting for the disk. Most partitions never need a <see cref="ColdReader"/>.</summary>
+    public FetchSlice Read(Partition found, in LogRead read)
+    {
+        var slice = _cold?.Read(found, read) ?? read.From(found, mayBlock: false);
+        if (slice.IsCold && _cold is null)
+        {
+            _cold = new(() => Session.OnDiskRead(this));
+            _cold.Begin(found, read);
+        }
+
+        return slice;
+    }
+
     /// <summary>Prepares the object for another partition.</summary>
     public void Reset()
     {
         Found = null;
+        _cold = null;
         Missing = Error = ErrorCode.None;
         SeenEnd = CountedBytes = 0;
         IsFollower = NeedsEmptyBatches = ReadsCommitted = IsIgnored = IsHeldBack = HasRack = AwaitsDownload = false;

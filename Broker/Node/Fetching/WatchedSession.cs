@@ -57,6 +57,20 @@ internal sealed class WatchedSession : FetchSession<WatchedPartition>
         }
     }
 
+    /// <summary>A thread has read the next records of a partition from the disk. Any thread.</summary>
+    public void OnDiskRead(WatchedPartition partition)
+    {
+        lock (Gate)
+        {
+            // Otherwise the partition has left the session, or has another position.
+            if (partition.IsDue)
+            {
+                Waiting?.ResumeReading();
+                Waiting?.OnReadable(partition);
+            }
+        }
+    }
+
     /// <summary>Notifies the session when there are records above the end that it saw last. It may call back at once, within this call.</summary>
     public static void Watch(WatchedPartition partition)
     {

@@ -15,13 +15,21 @@ internal static class EmptyBatches
     private const int MaxBytes = 1024 * 1024;
 
     /// <summary>See <see cref="Partition.Read"/>. If that finds only empty batches, the next records follow them.</summary>
-    public static FetchSlice ReadPast(PartitionReader reader, long offset, int maxBytes, bool minOneBatch, bool readsCommitted)
+    public static FetchSlice ReadPast(
+        PartitionReader reader, long offset, int maxBytes, bool minOneBatch, bool readsCommitted, bool mayBlock = true)
     {
-        var slice = reader.Read(offset, maxBytes, minOneBatch, isFollower: false, readsCommitted);
+        var slice = reader.Read(offset, maxBytes, minOneBatch, isFollower: false, readsCommitted, mayBlock);
         byte[] head = [];
         while (slice.Records.External is { } external && TryCopy(external, MaxBytes - head.Length, out var empty, out var nextOffset))
         {
-            var next = reader.Read(nextOffset, Math.Max(0, maxBytes - head.Length - empty.Length), minOneBatch, isFollower: false, readsCommitted);
+            var leftBytes = Math.Max(0, maxBytes - head.Length - empty.Length);
+            var next = reader.Read(nextOffset, leftBytes, minOneBatch, isFollower: false, readsCommitted, mayBlock);
+            if (next.IsCold)
+            {
+                external.Dispose();
+                return next;
+            }
+
             if (next.Records.External is null)
             {
                 break;

@@ -16,6 +16,9 @@ public readonly record struct FetchSlice(ErrorCode Error, Protocol.Wire.Codec.Wi
 
     /// <summary>Where reading ends: at the high watermark or the last stable offset for a consumer, at the log's end for a follower.</summary>
     internal long ReadableEnd { get; init; } = HighWatermark;
+
+    /// <summary>Whether the records are left out, because the caller may not wait for the disk. See <see cref="ColdReader"/>.</summary>
+    internal bool IsCold { get; init; }
 }
 
 /// <summary>A record found by time.</summary>

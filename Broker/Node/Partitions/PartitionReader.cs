@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using Broker.Core.Append;
 using Broker.Node.Storage;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport.Files;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Records;
@@ -18,7 +19,8 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
     private const int MaxReadAttempts = 16;
 
     /// <summary>See <see cref="Partition.Read"/>. A follower reads up to the log's end.</summary>
-    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool isFollower, bool readsCommitted = false)
+    /// <param name="mayBlock">If false, the result may be <see cref="FetchSlice.IsCold"/>.</param>
+    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool isFollower, bool readsCommitted = false, bool mayBlock = true)
     {
         if (Partition.OpenOrNull() is not { } log)
         {
@@ -27,6 +29,7 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
 
         try
         {
+            using var scope = DiskReads.Forbid(!mayBlock);
             for (var attempt = 0; attempt < MaxReadAttempts; attempt++)
             {
                 var generation = Partition.Transactions.Generation;
@@ -105,6 +108,10 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
             }
 
             throw new IOException($"offset {offset} lies below the high watermark, and no segment has it");
+        }
+        catch (ColdReadException)
+        {
+            return new LogRead(offset, maxBytes, minOneBatch, isFollower, readsCommitted).WithoutRecords(Partition);
         }
         catch (IOException failure)
         {

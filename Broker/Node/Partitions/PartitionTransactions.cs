@@ -2,6 +2,7 @@ using Broker.Core.Append;
 using Broker.Core.Replication;
 using Broker.Node.Storage;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport.Files;
 using Protocol.Wire;
 
 namespace Broker.Node.Partitions;
@@ -205,6 +206,7 @@ internal sealed class PartitionTransactions(Partition partition) : PartitionPart
 
         foreach (var file in files)
         {
+            DiskReads.ThrowIfForbidden();
             if (!FilesOf(log).TryFind(file, fromOffset, toOffset, found))
             {
                 DropIfNamed(log, file);

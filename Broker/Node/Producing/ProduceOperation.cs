@@ -5,6 +5,7 @@ using Broker.Node.Partitions;
 using Broker.Node.Waiting;
 using Kernel;
 using Protocol.Transport;
+using Protocol.Transport.Files;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Records;
@@ -42,6 +43,9 @@ internal sealed class ProduceOperation(
     private int _decided;
     private bool _awaitsRegions;
 
+    // Set when the request moves to a thread that may wait for the disk, because an idle log of this topic has released its index.
+    private string? _coldTopic;
+
     /// <summary>Handles a request, and releases its frame.</summary>
     public ValueTask<Answer> Run(RequestContext context)
     {
@@ -51,6 +55,7 @@ internal sealed class ProduceOperation(
         _listener = context.Connection.Listener;
         _decided = 0;
         _awaitsRegions = false;
+        _coldTopic = null;
         _commitsLeft = 1;
         int? firstLarge = null;
         Task? verifying = null;
@@ -160,6 +165,12 @@ internal sealed class ProduceOperation(
             {
                 await verifying.ConfigureAwait(false);
                 firstLarge = AppendFrom(0, isOnLoop: true);
+            }
+
+            if (firstLarge is { } cold && _coldTopic is { } topic)
+            {
+                firstLarge = await DiskReads.RunAsync(ColdReader.TenantOf(topic), () => AppendFrom(cold, isOnLoop: true))
+                    .ConfigureAwait(false);
             }
 
             if (firstLarge is { } first)
@@ -310,7 +321,7 @@ internal sealed class ProduceOperation(
         }
     }
 
-    /// <summary>Returns the first part that is too large for the event loop; null if all parts are done.</summary>
+    /// <summary>Returns the first part that would take too long on the event loop; null if all parts are done.</summary>
     private int? AppendFrom(int first, bool isOnLoop)
     {
         var topicAt = -1;
@@ -343,10 +354,22 @@ internal sealed class ProduceOperation(
         return null;
     }
 
-    /// <summary>Appends or refuses a batch. Returns false if it does neither, because the batch is too large for the event loop.</summary>
+    /// <summary>Appends or refuses a batch. Returns false if it does neither, because that would take too long on the event loop.</summary>
     private bool TryAppend(ref ProducePart part, int tag, Partition partition, bool isOnLoop)
     {
         part.Found = partition;
+        if (partition.Log.Current?.Active is { } last
+            && last.NeedsIndexFor(part.Records.Length, partition.Topic.Settings.IndexIntervalBytes))
+        {
+            if (isOnLoop && _coldTopic is null)
+            {
+                _coldTopic = partition.Topic.Name;
+                return false;
+            }
+
+            last.Index.TryLoad();
+        }
+
         part.Regions = _request.Acks == AcksNone ? null : partition.OtherRegionsOrNull();
         if (part.Regions?.WhyRefused(IsTransactional(part.Records.Span)) is { } why)
         {

@@ -3,6 +3,7 @@ using Broker.Core.Sharing;
 using Broker.Node.Cluster;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
+using Protocol.Transport.Files;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -52,7 +53,7 @@ internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore meta
         try
         {
             var letters = new DeadLetterBatch(source, groupId, tenantPrefix, settings.CopiesRecords, partitions.FindTopic(name)?.Settings.MaxBatchBytes ?? 0, options.Clock.WallMs);
-            var parked = letters.Fill(runs);
+            var parked = await DiskReads.RunAsync(ColdReader.TenantOf(source.Topic.Name), () => letters.Fill(runs)).ConfigureAwait(false);
             var batch = letters.Build();
             var (error, message) = letters.Count == 0 ? (ErrorCode.None, null) : await AppendAsync(topic, source.Index % topic.PartitionCount, batch).ConfigureAwait(false);
             if (error != ErrorCode.None)

@@ -20,19 +20,19 @@ internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
 
     public int LengthBytes { get; private set; }
 
-    /// <summary>Reads batches from an offset on, until they have the wanted records. Null if there are none. Throws <see cref="IOException"/>.</summary>
-    public static SharedBatches? Read(Partition partition, long from, ShareFetchLimits limits, bool minOneBatch, bool readsCommitted)
+    /// <summary>Takes over a slice, and reads its headers until they have so many records. Null if it is empty.</summary>
+    /// <exception cref="IOException">The log cannot be read.</exception>
+    public static SharedBatches? Of(in FetchSlice slice, long from, int records)
     {
-        var slice = partition.Read(from, Math.Max(0, limits.Bytes), minOneBatch, readsCommitted);
         if (slice.Records.External is not { } bytes)
         {
-            return slice.Error == ErrorCode.KafkaStorageError ? throw new IOException($"{partition.Name} cannot be read") : null;
+            return slice.Error == ErrorCode.KafkaStorageError ? throw new IOException("the log cannot be read") : null;
         }
 
         var batches = new SharedBatches(bytes);
         try
         {
-            batches.ReadHeaders(from, limits.Records, slice);
+            batches.ReadHeaders(from, records, slice);
             return batches;
         }
         catch

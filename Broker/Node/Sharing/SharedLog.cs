@@ -4,6 +4,7 @@ using Broker.Core.Sharing;
 using Broker.Node.Partitions;
 using Broker.Node.Waiting;
 using Kernel.Machines;
+using Protocol.Transport.Files;
 using Protocol.Wire;
 
 namespace Broker.Node.Sharing;
@@ -14,6 +15,9 @@ namespace Broker.Node.Sharing;
 /// </summary>
 internal sealed class SharedLog(ShareBroker shares, string groupId, Partition partition) : WheelTimer, IReadWaiter
 {
+    /// <summary>Members allow 50 MB, but acquire few records. All that a fetch may return of a partition has to be in memory.</summary>
+    private const int MaxReadBytes = 4 * 1024 * 1024;
+
     private static readonly TimeSpan ProblemLifetime = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
@@ -22,6 +26,8 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
     private readonly int _leaderEpoch = partition.AssignedEpoch;
     private volatile ShareSession[] _sessions = [];
     private SharePartition? _machine;
+    private ColdReader? _reader;
+    private Task<long>? _search;
     private Instant? _scheduledFor;
     private long _requests;
     private long _deadLetterBytes;
@@ -143,7 +149,12 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
             return null;
         }
 
-        _machine ??= new(FirstOffset(settings, end, now), settings);
+        _machine ??= FirstOffset(settings, end, now) is { } first ? new(first, settings) : null;
+        if (_machine is null)
+        {
+            return null;
+        }
+
         _machine.Settings = settings;
         _machine.Confine(partition.LogStartOffset, partition.Topic.Mirror is null && !partition.IsExpected(_machine.End) ? partition.LogEndOffset : null);
         if (_machine.NextOffset(session.MemberId, now, out var isAlone) is not { } from || (isAlone && hasOthers))
@@ -157,7 +168,8 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
             return null;
         }
 
-        if (from >= end || SharedBatches.Read(partition, from, limits, minOneBatch: !hasOthers, settings.ReadsCommitted) is not { } batches)
+        var read = new LogRead(from, Math.Clamp(limits.Bytes, 0, MaxReadBytes), !hasOthers, IsFollower: false, settings.ReadsCommitted);
+        if (from >= end || SharedBatches.Of((_reader ??= new(Wake)).Read(partition, read), from, limits.Records) is not { } batches)
         {
             Watch(end, settings);
             return null;
@@ -175,9 +187,30 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
         return new(ErrorCode.None) { Records = new(batches.Around(acquired[0].First, acquired[^1].Last)), Acquired = acquired, IsAlone = isAlone };
     }
 
-    private long FirstOffset(ShareSettings settings, long end, Now now) => settings.StartsBackMs == 0 ? end
-        : settings.StartsBackMs >= now.WallMs ? partition.LogStartOffset
-        : partition.History.FirstSegmentAfter(now.WallMs - settings.StartsBackMs) ?? partition.FindByTimestamp(now.WallMs - settings.StartsBackMs)?.Offset ?? end;
+    /// <summary>Null while a search by time reads the disk. Throws what the search has thrown.</summary>
+    private long? FirstOffset(ShareSettings settings, long end, Now now)
+    {
+        var timeMs = now.WallMs - settings.StartsBackMs;
+        if (settings.StartsBackMs == 0 || timeMs <= 0)
+        {
+            return settings.StartsBackMs == 0 ? end : partition.LogStartOffset;
+        }
+
+        if (_search is { IsCompleted: true } done)
+        {
+            _search = null;
+            return done.GetAwaiter().GetResult();
+        }
+
+        if (_search is null)
+        {
+            long Search() => partition.History.FirstSegmentAfter(timeMs) ?? partition.FindByTimestamp(timeMs)?.Offset ?? end;
+            _search = DiskReads.RunAsync(ColdReader.TenantOf(Topic), Search);
+            _ = _search.ContinueWith(_ => Wake(), TaskScheduler.Default);
+        }
+
+        return null;
+    }
 
     private void Watch(long seenEnd, ShareSettings settings, long remoteOffset = -1)
     {

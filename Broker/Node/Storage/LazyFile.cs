@@ -1,3 +1,5 @@
+using Protocol.Transport.Files;
+
 namespace Broker.Node.Storage;
 
 /// <summary>
@@ -30,6 +32,7 @@ internal sealed class LazyFile(IStorage storage, OpenFiles openFiles, string pat
             return open;
         }
 
+        DiskReads.ThrowIfForbidden();
         lock (_lock)
         {
             if (_open is { } other && other.TryHold())

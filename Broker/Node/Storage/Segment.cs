@@ -1,4 +1,5 @@
 using Broker.Core.Metadata;
+using Protocol.Transport.Files;
 using Protocol.Wire.Records;
 
 namespace Broker.Node.Storage;
@@ -85,6 +86,9 @@ internal sealed class Segment
 
     /// <summary>Whether the index has reached its largest size.</summary>
     public bool IsIndexFull(int maxIndexBytes) => _index.IsFull(maxIndexBytes);
+
+    /// <summary>Whether an append of so many bytes would first read the index from the disk.</summary>
+    public bool NeedsIndexFor(int bytes, int indexIntervalBytes) => !_index.IsLoaded && _sinceIndexed + bytes > indexIntervalBytes;
 
     /// <summary>Whether the offset index has entries.</summary>
     public bool HasIndexEntries => _index.OffsetCount > 0;
@@ -217,6 +221,7 @@ internal sealed class Segment
     /// <summary>Creates the indexes again from the log, unless another thread has just done so.</summary>
     public void RepairIndex(SegmentIndex damaged, int indexIntervalBytes)
     {
+        DiskReads.ThrowIfForbidden();
         lock (this)
         {
             if (_index == damaged)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Protocol.Transport.Files;
 
 namespace Broker.Node.Storage;
 
@@ -25,6 +26,9 @@ internal sealed class SegmentIndex(IStorage storage, string offsetPath, string t
 
     /// <summary>Entries of the time index.</summary>
     public int TimeCount => _times.Count;
+
+    /// <summary>Whether both indexes are in memory.</summary>
+    public bool IsLoaded => _offsets.IsLoaded && _times.IsLoaded;
 
     /// <summary>Whether either index has reached its largest size (segment.index.bytes).</summary>
     public bool IsFull(int maxIndexBytes) =>
@@ -144,13 +148,28 @@ internal sealed class SegmentIndex(IStorage storage, string offsetPath, string t
         }
     }
 
+    /// <summary>Reads the files before an append needs them, so that it does not wait for the disk under the partition's lock.</summary>
+    public void TryLoad()
+    {
+        try
+        {
+            EnsureLoaded();
+        }
+        catch (Exception e) when (e is IOException or IndexDamagedException)
+        {
+            // The append repairs the index, or reports the failure.
+        }
+    }
+
     /// <summary>Releases the memory of entries that are on disk.</summary>
     public void Unload()
     {
-        lock (_lock)
+        // The caller holds the partition's lock, so it must not wait for a thread that reads the files.
+        if (_lock.TryEnter())
         {
             _offsets.Unload();
             _times.Unload();
+            _lock.Exit();
         }
     }
 
@@ -292,6 +311,7 @@ internal sealed class SegmentIndex(IStorage storage, string offsetPath, string t
             return bytes;
         }
 
+        DiskReads.ThrowIfForbidden();
         lock (_lock)
         {
             Load();

@@ -6,6 +6,7 @@ public sealed class StorageMetrics
     private static readonly double[] BoundsSeconds = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1];
 
     private readonly long[] _syncCounts = new long[BoundsSeconds.Length + 1];
+    private long _coldReads;
     private long _bytesAppended;
     private long _recordsAppended;
     private long _batchesAppended;
@@ -36,6 +37,11 @@ public sealed class StorageMetrics
 
     /// <summary>How many fdatasync calls took at most each bound and more than the one before (not cumulative).</summary>
     public IReadOnlyList<long> SyncBuckets => Array.ConvertAll(_syncCounts, static count => Volatile.Read(ref count));
+
+    /// <summary>Reads that a thread repeated, because they had to wait for the disk.</summary>
+    internal long ColdReads => Interlocked.Read(ref _coldReads);
+
+    internal void CountColdRead() => Interlocked.Increment(ref _coldReads);
 
     internal void CountAppend(int bytes, int records, int batches)
     {

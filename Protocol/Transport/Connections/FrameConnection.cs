@@ -1,3 +1,4 @@
+using Protocol.Transport.Files;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
 
@@ -19,6 +20,7 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     private StreamSocket? _socket;
     private Interest _watched;
     private bool _isBlocked;
+    private bool _awaitsDisk;
     private bool _isReadable;
     private volatile bool _isClosed;
     private long _lastActiveMs = Environment.TickCount64;
@@ -274,9 +276,9 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     private void Send()
     {
         BeforeSend();
-        if (!_isBlocked && !_sendQueue.IsEmpty && _socket is { } socket)
+        if (!_isBlocked && !_awaitsDisk && !_sendQueue.IsEmpty && _socket is { } socket)
         {
-            switch (_sendQueue.Flush(socket, loop.Gather, this))
+            switch (Flush(socket))
             {
                 case SendResult.Blocked:
                     _isBlocked = true;
@@ -303,6 +305,25 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
         }
 
         OnFlushed();
+    }
+
+    /// <summary>Null if the next bytes have to be read from the disk first.</summary>
+    private SendResult? Flush(StreamSocket socket)
+    {
+        try
+        {
+            return _sendQueue.Flush(socket, loop.Gather, this);
+        }
+        catch (ColdReadException cold)
+        {
+            _awaitsDisk = true;
+            cold.LoadThen(loop, () =>
+            {
+                _awaitsDisk = false;
+                loop.TurnLater(this);
+            });
+            return null;
+        }
     }
 
     private void Watch()

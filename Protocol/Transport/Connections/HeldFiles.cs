@@ -1,3 +1,4 @@
+using Protocol.Transport.Files;
 using Protocol.Transport.Loops;
 using Protocol.Wire.Codec;
 
@@ -40,7 +41,7 @@ internal sealed class HeldFiles
 
         if (due.Exists(static slice => slice.HoldsFile))
         {
-            _ = LongWork.RunAsync(_connection.Tenant, () => due.ForEach(static slice => slice.MoveToMemory()), CancellationToken.None);
+            _ = DiskReads.RunAsync(_connection.Tenant, () => due.ForEach(static slice => slice.MoveToMemory()));
         }
 
         ForgetReleased();

@@ -1,3 +1,4 @@
+using Protocol.Transport.Files;
 using Protocol.Transport.Sockets;
 using Protocol.Wire.Codec;
 
@@ -45,7 +46,7 @@ internal sealed class SendQueue
         _tail = item;
     }
 
-    /// <summary>Sends what can be sent now.</summary>
+    /// <summary>Sends what can be sent now. After a <see cref="ColdReadException"/>, the next call continues at the same byte.</summary>
     /// <param name="sent">Told of each item whose bytes have all been handed to the kernel; it must not touch the queue.</param>
     public SendResult Flush(StreamSocket socket, OutputGather gather, FrameConnection sent)
     {
@@ -188,6 +189,7 @@ internal sealed class SendQueue
             return 0;
         }
 
+        using var scope = DiskReads.Forbid();
         var copied = external.CopyTo(from, space[..Math.Min(space.Length, length)]);
         gather.Copied(copied);
         return copied;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Protocol.Transport.Connections;
+using Protocol.Transport.Files;
 using Protocol.Transport.Loops;
 using Protocol.Wire.Codec;
 
@@ -25,6 +26,7 @@ internal sealed class MemorySocket : StreamSocket
     private int _receivedBytes;
     private FrameCursor _cursor;
     private bool _isBlocked;
+    private bool _awaitsDisk;
     private bool _isClosed;
 
     private MemorySocket(EventLoop loop, bool isClient) => (_loop, _peer, _isClient) = (loop, this, isClient);
@@ -35,7 +37,7 @@ internal sealed class MemorySocket : StreamSocket
 
     public override bool CanSendFile => false;
 
-    public override bool HasInput => _input.Count > 0 || _peer._isClosed;
+    public override bool HasInput => !_awaitsDisk && (_input.Count > 0 || _peer._isClosed);
 
     public static (MemorySocket Client, MemorySocket Server) CreatePair(EventLoop loop)
     {
@@ -79,7 +81,7 @@ internal sealed class MemorySocket : StreamSocket
         }
 
         var received = 0;
-        while (received < first.Length + second.Length && _input.TryPeek(out var frame))
+        while (!_awaitsDisk && received < first.Length + second.Length && _input.TryPeek(out var frame))
         {
             if (received > 0 && _receivedBytes == 0 && HasLongRanges(frame))
             {
@@ -90,7 +92,7 @@ internal sealed class MemorySocket : StreamSocket
             received += ReceivePiece(frame, received < first.Length ? first[received..] : second[(received - first.Length)..]);
         }
 
-        return received;
+        return received == 0 && _awaitsDisk ? WouldBlock : received;
     }
 
     public override int Send(OutputGather output, bool more) => throw new NotSupportedException("frames are sent whole");
@@ -145,7 +147,7 @@ internal sealed class MemorySocket : StreamSocket
         }
         else
         {
-            count = external.CopyTo(from, destination[..count]);
+            count = Copy(external, from, destination[..count]);
         }
 
         _cursor.Move(frame, count);
@@ -156,6 +158,26 @@ internal sealed class MemorySocket : StreamSocket
         }
 
         return count;
+    }
+
+    /// <summary>Returns 0 if the bytes have to be read from the disk first.</summary>
+    private int Copy(IExternalBytes external, int from, Span<byte> destination)
+    {
+        try
+        {
+            using var scope = DiskReads.Forbid();
+            return external.CopyTo(from, destination);
+        }
+        catch (ColdReadException cold)
+        {
+            _awaitsDisk = true;
+            cold.LoadThen(_loop, () =>
+            {
+                _awaitsDisk = false;
+                Report(Interest.Read);
+            });
+            return 0;
+        }
     }
 
     private FrameWriter TakeFirst()

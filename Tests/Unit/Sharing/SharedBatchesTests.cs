@@ -16,7 +16,7 @@ public class SharedBatchesTests
         await world.WriteAsync("x=5", "y=1");
         world.Clean();
 
-        using var batches = SharedBatches.Read(world.Partition, 0, new(Records: 5, Bytes: 1000, IsStrict: true), minOneBatch: true, readsCommitted: false)!;
+        using var batches = SharedBatches.Of(world.Partition.Read(0, 1000, minOneBatch: true), from: 0, records: 5)!;
         Assert.Equal([new(1, 2), new(5, 5), new(6, 6, IsDeliverable: false), new LoggedBatch(7, 7)], batches.Headers);
         var bytes = new byte[batches.Around(2, 5).LengthBytes];
         batches.CopyTo(0, bytes);

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Hosting.Durability;
 using Microsoft.Win32.SafeHandles;
+using Protocol.Transport.Files;
 
 namespace Tests.Simulation.Federated.Runtime;
 
@@ -22,6 +23,18 @@ internal static class DiskHooks
     [Hook(typeof(Disk), nameof(Disk.SyncFileSystem))]
     public static void SyncFileSystem(string path)
     {
+    }
+
+    /// <summary>A run must not depend on the real page cache. Closed files and released indexes still make reads cold.</summary>
+    [Hook(typeof(PageCache), nameof(PageCache.TryRead))]
+    public static int TryRead(SafeFileHandle file, Span<byte> destination, long position) => 0;
+
+    /// <inheritdoc cref="ThreadHooks.RunLongWork"/>
+    [Hook(typeof(DiskReads), "Start")]
+    public static Task StartRead(string tenant, Task task)
+    {
+        task.Start(TaskScheduler.Default);
+        return task;
     }
 
     /// <summary>A killed process gives up its files and their locks.</summary>

@@ -98,7 +98,7 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
         }
     }
 
-    /// <summary>Copies the range to memory and releases the file, also while the slice is being sent. If the copy fails, so do later reads. Blocks.</summary>
+    /// <summary>Copies the range to memory and releases the file, also while it is sent. Blocks. If it fails, so do later reads.</summary>
     internal void MoveToMemory()
     {
         if (_isReleased)

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Broker.Node.Cleaning;
 
 /// <summary>
-/// Compacts the broker's replicas of topics with cleanup.policy=compact, on threads of its own. Each round cleans the logs that are due, the dirtiest first. If a log
-/// cannot be cleaned, it is left out for some time.
+/// Compacts the broker's replicas of topics with cleanup.policy=compact, on threads of its own. Each round cleans the logs
+/// that are due, the dirtiest first. If a log cannot be cleaned, it is left out for some time.
 /// </summary>
 internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStore metadata, BrokerOptions options, BundleHolds bundles) : IDisposable
 {

@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Broker.Node.Replication;
 
 /// <summary>
-/// Runs this broker's part of replication: fetchers for each broker that leads partitions which this one follows, the ISR changes for the controller, and a
-/// timer that finds followers that have fallen behind and partitions that this broker cannot store. Starts nothing if there are no other replicas.
+/// Runs this broker's part of replication: fetchers for each broker that leads partitions which this one follows, the ISR
+/// changes for the controller, and a timer that finds followers that have fallen behind and partitions that this broker cannot store.
+/// Starts nothing if there are no other replicas.
 /// </summary>
 internal sealed class BrokerReplicas : IAsyncDisposable
 {

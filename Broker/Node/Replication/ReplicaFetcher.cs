@@ -30,7 +30,7 @@ internal sealed record FetcherSettings(int NodeId, Func<long> BrokerEpoch, Func<
 }
 
 /// <summary>
-/// Copies partitions that one other broker leads, over one connection and one incremental fetch session (KIP-227). It sends the next request when every
+/// Copies partitions that one other broker leads, over one connection and one fetch session. It sends the next request when every
 /// record of the last response is on this broker's disk: the new fetch offsets tell the leader so. Any thread may add and remove partitions. Then the fetcher
 /// sends a request with the change at once, even if the leader still holds the last one.
 /// </summary>

@@ -282,7 +282,7 @@ public static partial class Limits
     /// <summary>Bytes of one segment in the object store, unless it has a single batch. An upload has all of it in memory.</summary>
     public const int MaxRemoteSegmentBytes = 64 * 1024 * 1024;
 
-    /// <summary>Segments of one partition in the object store: 61 TiB, or one for each hour of a century. Their manifest then has 66 MB.</summary>
+    /// <summary>Segments of one partition in the object store: 61 TiB, or one for each hour of a century.</summary>
     public const int MaxRemoteSegments = 1_000_000;
 
     /// <summary>Bytes of a chunk that an index in the object store describes. Only a chunk with a single batch comes near it.</summary>

@@ -51,6 +51,9 @@ public sealed record ClusterImage
     /// <summary>Whether logs may be compacted. Brokers learned that in the same release as transactions.</summary>
     public bool HasCompaction => HasTransactions;
 
+    /// <summary>Whether every broker reads manifests of tiered storage that have pages.</summary>
+    internal bool HasManifestPages => Features.ContainsKey(Feature.ManifestPages.Name);
+
     /// <summary>The finalized level of transaction.version; 0 if it has none.</summary>
     public short TransactionVersion => Feature.Transactions.LevelIn(this) ?? 0;
 

@@ -19,6 +19,9 @@ public sealed record Feature(string Name, short MaxLevel)
     /// <summary>The features that this version supports.</summary>
     public static readonly IReadOnlyList<Feature> All = [EligibleLeaderReplicas, ConsumerGroups, ShareGroups, Transactions];
 
+    /// <summary>Manifests of tiered storage may have pages. Clients do not see this feature, and operators cannot change it.</summary>
+    internal static readonly Feature ManifestPages = new("federation.manifest.version", 2);
+
     /// <summary>The finalized level; null until all nodes support the feature.</summary>
     public short? LevelIn(ClusterImage image) => this == EligibleLeaderReplicas ? MaxLevel : image.Features.TryGetValue(Name, out var level) ? level : null;
 }

@@ -12,14 +12,19 @@ namespace Broker.Core.Tiering;
 /// </summary>
 internal static class RemoteFormat
 {
-    // "FRMA" and "FRIX" in ASCII.
+    // "FRMA", "FRPG" and "FRIX" in ASCII.
     private const int ManifestMagic = 0x414D5246;
+    private const int PageMagic = 0x47505246;
     private const int IndexMagic = 0x58495246;
     private const short Version = 1;
     private const int FrameBytes = 4 + 2 + 4;
 
-    public static byte[] Write(RemoteManifest manifest) => Write(ManifestMagic, to =>
+    // A root with the names of pages at its end. Manifests without pages keep the first version, which earlier releases read.
+    private const short PagedVersion = 2;
+
+    public static byte[] Write(ManifestRoot root) => Write(ManifestMagic, root.Pages.IsEmpty ? Version : PagedVersion, to =>
     {
+        var manifest = root.Rest;
         to.Write(manifest.Log.TopicId.ToByteArray());
         to.Write(manifest.Log.Generation);
         to.Write(manifest.Log.Partition);
@@ -35,19 +40,26 @@ internal static class RemoteFormat
         to.Write(manifest.Revision);
         to.Write(manifest.StartOffset);
         WriteList(to, manifest.Segments, segment => Write(to, segment));
-        WriteList(to, manifest.Epochs, entry =>
-        {
-            to.Write(entry.Epoch);
-            to.Write(entry.StartOffset);
-        });
+        WriteList(to, manifest.Epochs, entry => Write(to, entry));
         WriteList(to, manifest.Abandoned, segment =>
         {
             Write(to, segment.Name);
             to.Write(segment.UntilMs);
         });
+        if (!root.Pages.IsEmpty)
+        {
+            WriteList(to, root.Pages, name => Write(to, name));
+        }
     });
 
-    public static byte[] Write(RemoteIndex index) => Write(IndexMagic, to =>
+    public static byte[] Write(ManifestPage page) => Write(PageMagic, Version, to =>
+    {
+        Write(to, page.Name);
+        WriteList(to, page.Segments, segment => Write(to, segment));
+        WriteList(to, page.Epochs, entry => Write(to, entry));
+    });
+
+    public static byte[] Write(RemoteIndex index) => Write(IndexMagic, Version, to =>
     {
         Write(to, index.Name);
         WriteList(to, index.Chunks, chunk =>
@@ -71,7 +83,20 @@ internal static class RemoteFormat
         }
     });
 
-    public static RemoteManifest? TryReadManifest(byte[] content) => TryRead(content, ManifestMagic, IsValid, static from => new RemoteManifest(
+    public static ManifestRoot? TryReadRoot(byte[] content) => TryRead(
+        content,
+        ManifestMagic,
+        static root => root.Pages.Length <= Limits.MaxRemoteSegments && root.Pages.Distinct().Count() == root.Pages.Length,
+        from => new ManifestRoot(ReadManifest(from), VersionOf(content) == Version ? [] : ReadList(from, () => ReadName(from))));
+
+    /// <summary>Null if the content is missing or damaged, or that of another page.</summary>
+    public static ManifestPage? TryReadPage(byte[]? content, SegmentName name) => TryRead(
+        content ?? [],
+        PageMagic,
+        page => page.Name == name && page.Segments is [var first, ..] && first.BaseOffset == name.BaseOffset,
+        static from => new ManifestPage(ReadName(from), ReadList(from, () => ReadSegment(from)), ReadList(from, () => ReadEpoch(from))));
+
+    private static RemoteManifest ReadManifest(BinaryReader from) => new(
         new(new Guid(from.ReadBytes(16)), from.ReadInt32(), from.ReadInt32()),
         new(
             from.ReadString(),
@@ -81,8 +106,8 @@ internal static class RemoteFormat
         from.ReadUInt64(),
         from.ReadInt64(),
         ReadList(from, () => ReadSegment(from)),
-        ReadList(from, () => new EpochStart(from.ReadInt32(), from.ReadInt64())),
-        ReadList(from, () => new AbandonedSegment(ReadName(from), from.ReadInt64()))));
+        ReadList(from, () => ReadEpoch(from)),
+        ReadList(from, () => new AbandonedSegment(ReadName(from), from.ReadInt64())));
 
     public static RemoteIndex? TryReadIndex(byte[] content) => TryRead(content, IndexMagic, IsValid, static from => new RemoteIndex(
         ReadName(from),
@@ -91,7 +116,7 @@ internal static class RemoteFormat
         from.ReadBytes(ReadCount(from)),
         from.ReadBytes(ReadCount(from))));
 
-    private static bool IsValid(RemoteManifest manifest) => manifest.StartOffset >= 0
+    public static bool IsValid(RemoteManifest manifest) => manifest.StartOffset >= 0
         && manifest.Segments.All(static segment => segment is { BaseOffset: >= 0, SizeBytes: >= 0 } && segment.BaseOffset < segment.EndOffset)
         && manifest.Segments.Zip(manifest.Segments.Skip(1)).All(static pair => pair.First.EndOffset == pair.Second.BaseOffset)
         && (manifest.Segments is not [var first, ..] || (first.BaseOffset <= manifest.StartOffset && manifest.StartOffset < first.EndOffset))
@@ -99,12 +124,12 @@ internal static class RemoteFormat
 
     private static bool IsValid(RemoteIndex index) => index.Chunks.All(static chunk => chunk is { Position: >= 0, SizeBytes: > 0 and <= Limits.MaxRemoteChunkBytes });
 
-    private static byte[] Write(int magic, Action<BinaryWriter> write)
+    private static byte[] Write(int magic, short version, Action<BinaryWriter> write)
     {
         using var stream = new MemoryStream();
         using var to = new BinaryWriter(stream);
         to.Write(magic);
-        to.Write(Version);
+        to.Write(version);
         write(to);
         to.Write(Crc32C.Compute(stream.GetBuffer().AsSpan(0, (int)stream.Length)));
         return stream.ToArray();
@@ -120,7 +145,7 @@ internal static class RemoteFormat
         }
 
         // It must not count as damaged: the leader would replace it.
-        if (BinaryPrimitives.ReadInt16LittleEndian(content.AsSpan(4)) is not Version and var version)
+        if (VersionOf(content) is not Version and var version && (magic, version) != (ManifestMagic, PagedVersion))
         {
             throw new IOException($"an object of tiered storage has version {version}, which only a later release can read");
         }
@@ -135,6 +160,8 @@ internal static class RemoteFormat
             return null;
         }
     }
+
+    private static short VersionOf(byte[] content) => BinaryPrimitives.ReadInt16LittleEndian(content.AsSpan(4));
 
     private static void WriteList<T>(BinaryWriter to, IReadOnlyCollection<T> items, Action<T> write)
     {
@@ -158,6 +185,14 @@ internal static class RemoteFormat
 
     private static int ReadCount(BinaryReader from) =>
         from.ReadInt32() is >= 0 and var count && count <= from.BaseStream.Length - from.BaseStream.Position ? count : throw new EndOfStreamException();
+
+    private static void Write(BinaryWriter to, EpochStart entry)
+    {
+        to.Write(entry.Epoch);
+        to.Write(entry.StartOffset);
+    }
+
+    private static EpochStart ReadEpoch(BinaryReader from) => new(from.ReadInt32(), from.ReadInt64());
 
     private static void Write(BinaryWriter to, RemoteTerm term)
     {

@@ -29,6 +29,7 @@ public static class RemoteKeys
 
     private const string RecordsSuffix = ".log";
     private const string IndexSuffix = ".index";
+    private const string PageSuffix = ".page";
 
     /// <summary>The prefix of a topic's generations.</summary>
     public static string Folder(Guid topicId) => $"{Topics}{topicId:N}/";
@@ -52,7 +53,17 @@ public static class RemoteKeys
     public static int? NumberOf(string folder) => int.TryParse(LastPart(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     /// <summary>The segment that a key of a partition belongs to; null for other keys.</summary>
-    public static SegmentName? SegmentOf(RemoteLogId log, string key)
+    public static SegmentName? SegmentOf(RemoteLogId log, string key) =>
+        NameIn(key) is { } name && (key == Records(log, name) || key == Index(log, name)) ? name : null;
+
+    /// <summary>The key of a <see cref="ManifestPage"/>.</summary>
+    internal static string Page(RemoteLogId log, SegmentName name) => $"{Folder(log)}{name}{PageSuffix}";
+
+    /// <summary>The page that has a key; null for other keys.</summary>
+    internal static SegmentName? PageOf(RemoteLogId log, string key) =>
+        key.EndsWith(PageSuffix, StringComparison.Ordinal) && NameIn(key) is { } name && key == Page(log, name) ? name : null;
+
+    private static SegmentName? NameIn(string key)
     {
         if (LastPart(key).Split('-', '.') is not [var offset, var fencing, var leader, var attempt, _]
             || !long.TryParse(offset, NumberStyles.None, CultureInfo.InvariantCulture, out var baseOffset)
@@ -63,8 +74,7 @@ public static class RemoteKeys
             return null;
         }
 
-        var name = new SegmentName(baseOffset, new(fencingEpoch, leaderEpoch), number);
-        return key == Records(log, name) || key == Index(log, name) ? name : null;
+        return new(baseOffset, new(fencingEpoch, leaderEpoch), number);
     }
 
     private static string LastPart(string key) => key.TrimEnd('/') is var path ? path[(path.LastIndexOf('/') + 1)..] : "";

@@ -51,6 +51,9 @@ public sealed record RemoteManifest(
     ImmutableArray<EpochStart> Epochs,
     ImmutableArray<AbandonedSegment> Abandoned)
 {
+    /// <summary>The pages with which it was stored. After a change, use <see cref="ManifestPage.StillValid"/>.</summary>
+    internal ImmutableArray<ManifestPage> Pages { get; init; } = [];
+
     /// <summary>The first offset that is not uploaded.</summary>
     public long EndOffset => Segments is [.., var last] ? last.EndOffset : StartOffset;
 
@@ -63,11 +66,13 @@ public sealed record RemoteManifest(
     /// <summary>The manifest of a partition for which the store has none.</summary>
     public static RemoteManifest Empty(RemoteLogId log) => new(log, new("", 0, ImmutableSortedDictionary<string, string>.Empty), default, 0, 0, [], [], []);
 
-    /// <summary>Reads an object; null if it is damaged. Throws <see cref="IOException"/> if a later release has written it.</summary>
-    public static RemoteManifest? TryRead(byte[] content) => RemoteFormat.TryReadManifest(content);
+    /// <summary>
+    /// Reads an object; null if it is damaged or needs pages. Throws <see cref="IOException"/> if a later release has written it.
+    /// </summary>
+    public static RemoteManifest? TryRead(byte[] content) => RemoteFormat.TryReadRoot(content)?.TryJoin(static _ => null);
 
-    /// <summary>The content of the object.</summary>
-    public byte[] ToBytes() => RemoteFormat.Write(this);
+    /// <summary>The whole manifest as one object.</summary>
+    public byte[] ToBytes() => RemoteFormat.Write(new ManifestRoot(this, []));
 
     /// <summary>The leader epoch of the record at an offset; -1 if it is unknown.</summary>
     public int EpochAt(long offset) => LeaderEpochs.At(Epochs, offset);

@@ -66,6 +66,9 @@ public sealed record ReplicaView
     /// <summary>Rises whenever the log is truncated.</summary>
     public int Truncations { get; init; }
 
+    /// <summary>The segments of a new <see cref="ManifestPage"/>; null while the cluster may have brokers that read no pages.</summary>
+    internal int? PageSegments { get; init; }
+
     /// <summary>The first offset on the disk.</summary>
     public long LocalStart => Segments[0].BaseOffset;
 

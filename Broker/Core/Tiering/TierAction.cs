@@ -20,7 +20,14 @@ public abstract record TierAction
     public sealed record Upload(SegmentName Name, int Bytes) : TierAction;
 
     /// <summary>Delete the objects of segments.</summary>
-    public sealed record Delete(IReadOnlyList<SegmentName> Names) : TierAction;
+    public sealed record Delete(IReadOnlyList<SegmentName> Names) : TierAction
+    {
+        /// <summary>Delete these pages of earlier manifests too.</summary>
+        internal IReadOnlyList<SegmentName> Pages { get; init; } = [];
+    }
+
+    /// <summary>Read the manifest's pages, and write those again that are damaged or missing.</summary>
+    internal sealed record CheckPages(IReadOnlyList<ManifestPage> Pages) : TierAction;
 
     /// <summary>List the partition's objects. Result: <see cref="TierMachine.Listed"/>.</summary>
     public sealed record List : TierAction;

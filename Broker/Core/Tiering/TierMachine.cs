@@ -32,6 +32,12 @@ internal enum TierBug
 
     /// <summary>No leader looks for objects that nothing refers to.</summary>
     NeverLists,
+
+    /// <summary>A leader deletes the pages that a later leader has written.</summary>
+    DeletesLaterPages,
+
+    /// <summary>No leader looks for damaged pages.</summary>
+    NeverChecksPages,
 }
 
 /// <summary>
@@ -55,6 +61,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     private readonly Prng _random = new(seed);
     private readonly SegmentRepairs _repairs = new();
     private readonly List<SegmentName> _unreferenced = [];
+    private readonly List<SegmentName> _unreferencedPages = [];
     private RemoteManifest _manifest = RemoteManifest.Empty(id);
     private string? _version;
     private bool _isLost;
@@ -82,6 +89,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     private Instant _deleteAt;
     private Instant _rollAt;
     private Instant _listAt;
+    private Instant _checkPagesAt;
 
     /// <summary>See <see cref="TierOpening"/>.</summary>
     public TierOpening Opening { get; private set; }
@@ -176,6 +184,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         }
 
         _unreferenced.AddRange((_uploaded ?? _manifest).Names.Except(write.Manifest.Names));
+        _unreferencedPages.AddRange(PagesOf(_manifest).Except(PagesOf(write.Manifest)));
         _uploaded = null;
         _listAt = _written?.Term == log.Owner.Term ? _listAt : now.Monotonic;
         (_manifest, _version, _isLost, _confirmedAt) = (write.Manifest, version, false, now.Monotonic);
@@ -190,6 +199,8 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     {
         var objects = keys.Select(key => RemoteKeys.SegmentOf(id, key)).OfType<SegmentName>().CountBy(static name => name).ToDictionary();
         _unreferenced.AddRange(objects.Keys.Except(_manifest.Names).Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterTerms));
+        _unreferencedPages.AddRange(keys.Select(key => RemoteKeys.PageOf(id, key)).OfType<SegmentName>().Except(PagesOf(_manifest))
+            .Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterPages));
         _listedTerm = objects.Keys.Select(static name => name.Term).Where(term => term.FencingEpoch == log.Owner.Term.FencingEpoch && Bug != TierBug.DeletesLaterTerms)
             .DefaultIfEmpty().MaxBy(static term => term.LeaderEpoch);
         foreach (var incomplete in _manifest.Segments.Where(segment => objects.GetValueOrDefault(segment.Name) < 2))
@@ -213,6 +224,10 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         {
             case TierAction.Delete delete:
                 _unreferenced.RemoveRange(0, delete.Names.Count);
+                _unreferencedPages.RemoveRange(0, delete.Pages.Count);
+                break;
+            case TierAction.CheckPages:
+                _checkPagesAt = now.Monotonic + CheckInterval;
                 break;
             case TierAction.Keep:
                 // A full disk may have refused the file. That must not hold the uploads up, which make room.
@@ -248,6 +263,10 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
             // Uploads continue if the store refuses only deletions.
             _deleteAt = now.Monotonic + interval + LongestPause;
         }
+        else if (action is TierAction.CheckPages)
+        {
+            _checkPagesAt = now.Monotonic + interval + LongestPause;
+        }
         else if (action is TierAction.Keep)
         {
             _keepAt = now.Monotonic + interval;
@@ -256,11 +275,14 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         Pause(now);
     }
 
+    private static IEnumerable<SegmentName> PagesOf(RemoteManifest manifest) => manifest.Pages.Select(static page => page.Name);
+
     /// <summary>The store's manifest may not be the one that this machine wrote. The next write is followed by a listing, which finds what is forgotten here.</summary>
     private void Forget()
     {
         (_written, _uploaded, _isAgreed) = (null, null, false);
         _unreferenced.Clear();
+        _unreferencedPages.Clear();
     }
 
     private void Pause(Now now) =>
@@ -343,8 +365,13 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         return next is null || (isOwner && ReferenceEquals(next, _manifest) && next.Owner == log.Owner && next.Topic.IsSameAs(log.Topic)) ? null : Write(next, log);
     }
 
-    private TierAction.Write Write(RemoteManifest manifest, ReplicaView log) =>
-        new(manifest with { Owner = log.Owner, Topic = log.Topic, Revision = _random.NextBits() }, _version);
+    private TierAction.Write Write(RemoteManifest manifest, ReplicaView log)
+    {
+        var pages = log.PageSegments is { } size
+            ? ManifestPage.For(manifest, _manifest.Pages, size, offset => new(offset, log.Owner.Term, _random.NextBits()))
+            : [];
+        return new(manifest with { Owner = log.Owner, Topic = log.Topic, Revision = _random.NextBits(), Pages = pages }, _version);
+    }
 
     /// <summary>Deletes the local segments that have expired and are uploaded.</summary>
     private TierAction? Keep(ReplicaView log, Agreement agreement, int expired, bool mustKeep, Now now)
@@ -380,9 +407,15 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
             return new TierAction.RaiseStart(start);
         }
 
-        if (_unreferenced.Count > 0 && now.Monotonic >= _deleteAt)
+        if (_unreferenced.Count + _unreferencedPages.Count > 0 && now.Monotonic >= _deleteAt)
         {
-            return new TierAction.Delete([.. _unreferenced]);
+            return new TierAction.Delete([.. _unreferenced]) { Pages = [.. _unreferencedPages] };
+        }
+
+        // Running replicas read each page only once, so they would not notice its damage. A new replica or a restore needs the page.
+        if (!_manifest.Pages.IsEmpty && now.Monotonic >= _checkPagesAt && Bug != TierBug.NeverChecksPages)
+        {
+            return new TierAction.CheckPages(_manifest.Pages);
         }
 
         var from = _manifest.EndOffset;

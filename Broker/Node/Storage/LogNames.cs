@@ -12,6 +12,7 @@ internal static class LogNames
     public const string AbortedSuffix = ".aborted";
     public const string AbortedStartSuffix = ".aborted-start";
     public const string RemoteHistorySuffix = ".remote";
+    public const string RemotePageSuffix = ".remote-page";
     public const string DeletedSuffix = ".deleted";
     public const string TemporarySuffix = ".tmp";
     public const string CleanedSuffix = ".cleaned";

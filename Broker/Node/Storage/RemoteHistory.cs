@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Broker.Core.Metadata;
 using Broker.Core.Tiering;
 
@@ -14,10 +15,13 @@ internal sealed record RemoteHistory(int Generation, RemoteManifest? Manifest, b
     /// <summary>Where the segments in the file end; 0 if it has none.</summary>
     private long StoredEnd { get; init; } = Manifest is { Segments: [.., var last] } ? last.EndOffset : 0;
 
+    /// <summary>The pages that the file names. Each has a file of its own, so that it is written only once, as in the store.</summary>
+    private ImmutableArray<ManifestPage> StoredPages { get; init; } = Manifest?.Pages ?? [];
+
     /// <summary>Reads the file of the topic's present generation; null if there is none. Throws <see cref="IOException"/>.</summary>
     public static RemoteHistory? Load(IStorage storage, string folder, LogSettings settings) =>
         settings.Remote is { Generation: var generation } && storage.TryReadAll(PathOf(folder, generation)) is { } content
-            ? new(generation, RemoteManifest.TryRead(content), IsStored: false)
+            ? new(generation, RemoteFormat.TryReadRoot(content)?.TryJoin(name => ReadPage(storage, folder, name)), IsStored: false)
             : null;
 
     /// <summary>
@@ -28,12 +32,26 @@ internal sealed record RemoteHistory(int Generation, RemoteManifest? Manifest, b
     {
         try
         {
-            storage.ReplaceAll(PathOf(log.Folder, manifest.Log.Generation), manifest.ToBytes(), durable: true);
-            return new(manifest.Log.Generation, manifest, IsStored: true);
+            var pages = ManifestPage.StillValid(manifest, manifest.Pages);
+            var unused = PageFiles(storage, log);
+            var intact = (log.History?.StoredPages ?? []).Select(static page => page.Name).ToHashSet();
+            foreach (var page in pages)
+            {
+                var path = PathOf(log.Folder, page.Name);
+                if (!unused.Remove(path) || !intact.Contains(page.Name))
+                {
+                    storage.ReplaceAll(path, RemoteFormat.Write(page), durable: true);
+                }
+            }
+
+            var root = RemoteFormat.Write(ManifestRoot.Of(manifest, pages));
+            storage.ReplaceAll(PathOf(log.Folder, manifest.Log.Generation), root, durable: true);
+            DeletePages(storage, unused);
+            return new(manifest.Log.Generation, manifest, IsStored: true) { StoredPages = pages };
         }
         catch (IOException) when (log.History is { } older && older.Generation == manifest.Log.Generation && older.StoredEnd <= log.LocalStart)
         {
-            return new(manifest.Log.Generation, manifest, IsStored: false) { StoredEnd = older.StoredEnd };
+            return new(manifest.Log.Generation, manifest, IsStored: false) { StoredEnd = older.StoredEnd, StoredPages = older.StoredPages };
         }
     }
 
@@ -65,6 +83,28 @@ internal sealed record RemoteHistory(int Generation, RemoteManifest? Manifest, b
         log.Epochs.RaiseStart(logStart);
         return !before.SequenceEqual(log.Epochs.Entries);
     }
+
+    private static ManifestPage? ReadPage(IStorage storage, string folder, SegmentName name) =>
+        RemoteFormat.TryReadPage(storage.TryReadAll(PathOf(folder, name)), name);
+
+    private static SortedSet<string> PageFiles(IStorage storage, SegmentedLog log) => new(
+        storage.ListFiles(log.Folder).Where(static file => file.Name.EndsWith(LogNames.RemotePageSuffix, StringComparison.Ordinal))
+            .Select(file => Path.Combine(log.Folder, file.Name)),
+        StringComparer.Ordinal);
+
+    private static void DeletePages(IStorage storage, IEnumerable<string> paths)
+    {
+        try
+        {
+            paths.ToList().ForEach(storage.DeleteFile);
+        }
+        catch (IOException)
+        {
+            // The manifest is stored all the same. The next write finds these files again.
+        }
+    }
+
+    private static string PathOf(string folder, SegmentName page) => Path.Combine(folder, page + LogNames.RemotePageSuffix);
 
     private static string PathOf(string folder, int generation) => LogNames.File(folder, generation, LogNames.RemoteHistorySuffix);
 }

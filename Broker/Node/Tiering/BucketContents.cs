@@ -73,10 +73,10 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
 
     private async Task<(int Index, RemoteManifest? Manifest, BucketPartition Described)> ReadAsync(RemoteLogId log)
     {
-        var manifest = await store.GetAsync(RemoteKeys.Manifest(log), cancel).ConfigureAwait(false) is { } stored ? RemoteManifest.TryRead(stored.Content) : null;
-        if (manifest is null || manifest.Log != log)
+        var (manifest, version) = await new ManifestObjects(log, store).LoadAsync(cancel).ConfigureAwait(false);
+        if (manifest is null || version is null)
         {
-            return (log.Partition, null, new() { IsDamaged = (await store.ListAsync(RemoteKeys.Folder(log), cancel).ConfigureAwait(false)).Count > 0 });
+            return (log.Partition, null, new() { IsDamaged = manifest is null });
         }
 
         var described = new BucketPartition

@@ -24,6 +24,7 @@ internal sealed class PartitionTier
     private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentQueue<SegmentName> _damaged = new();
+    private readonly ManifestObjects _manifests;
     private volatile TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile TierStatus _status = new(TierOpening.Unknown, null, null, null, 0);
     private volatile bool _isRestored;
@@ -36,6 +37,7 @@ internal sealed class PartitionTier
     public PartitionTier(Partition partition, RemoteLogId id, TierServices services)
     {
         (Partition, Id, Services, Objects) = (partition, id, services, new(id, services));
+        _manifests = new(id, services.Store);
         Machine = new(id, services.Interval, services.NextSeed());
     }
 
@@ -174,11 +176,11 @@ internal sealed class PartitionTier
         switch (action)
         {
             case TierAction.Load:
-                var (manifest, version) = await Objects.LoadAsync(cancel).ConfigureAwait(false);
+                var (manifest, version) = await _manifests.LoadAsync(cancel).ConfigureAwait(false);
                 Machine.Loaded(view, manifest, version, Now);
                 return;
             case TierAction.Write write:
-                Machine.Written(view, write, await store.ReplaceAsync(RemoteKeys.Manifest(Id), write.Manifest.ToBytes(), write.Version, cancel).ConfigureAwait(false), Now);
+                Machine.Written(view, write, await _manifests.WriteAsync(write, cancel).ConfigureAwait(false), Now);
                 return;
             case TierAction.Upload upload:
                 Machine.Uploaded(view, await UploadAsync(upload.Name, view, cancel).ConfigureAwait(false));
@@ -190,7 +192,10 @@ internal sealed class PartitionTier
                 await RepairAsync(repair, cancel).ConfigureAwait(false);
                 return;
             case TierAction.Delete delete:
-                await store.DeleteAsync([.. delete.Names.SelectMany(name => (string[])[RemoteKeys.Records(Id, name), RemoteKeys.Index(Id, name)])], cancel).ConfigureAwait(false);
+                await store.DeleteAsync(KeysOf(delete), cancel).ConfigureAwait(false);
+                break;
+            case TierAction.CheckPages check:
+                (await _manifests.RepairAsync(check.Pages, cancel).ConfigureAwait(false)).ForEach(ReportRepairedPage);
                 break;
             case TierAction.Keep keep:
                 Partition.History.Keep(view, keep.Manifest, keep.LocalStart);
@@ -217,6 +222,18 @@ internal sealed class PartitionTier
         }
 
         Machine.Done(action, Now);
+    }
+
+    private List<string> KeysOf(TierAction.Delete delete) =>
+    [
+        .. delete.Names.SelectMany(name => (string[])[RemoteKeys.Records(Id, name), RemoteKeys.Index(Id, name)]),
+        .. delete.Pages.Select(name => RemoteKeys.Page(Id, name)),
+    ];
+
+    private void ReportRepairedPage(string key)
+    {
+        Interlocked.Increment(ref Services.Counters.Repairs);
+        Logger.LogWarning("{Key} of {Partition} was damaged or missing, and is repaired", key, Partition.Name);
     }
 
     /// <summary>Runs under the log's lock, so no write gets in between the skip and the end of the bucket's open transactions.</summary>
@@ -322,6 +339,7 @@ internal sealed class PartitionTier
                 IsRestored = _isRestored,
                 IsUnchanged = log.NextOffset == Partition.Log.OpenedEnd,
                 Truncations = Partition.Log.Truncations,
+                PageSegments = Services.PageSegments(),
             };
         }
     }

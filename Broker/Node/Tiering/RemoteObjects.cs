@@ -20,30 +20,6 @@ internal sealed class RemoteObjects(RemoteLogId id, TierServices services)
 {
     private const int VerifyBytes = 16 * 1024 * 1024;
 
-    /// <summary>See <see cref="TierMachine.Loaded"/> for the result.</summary>
-    public async Task<(RemoteManifest? Manifest, string? Version)> LoadAsync(CancellationToken cancel)
-    {
-        var key = RemoteKeys.Manifest(id);
-        if (await services.Store.GetAsync(key, cancel).ConfigureAwait(false) is not { } stored)
-        {
-            // A leader writes the manifest before any segment.
-            var keys = await services.Store.ListAsync(RemoteKeys.Folder(id), cancel).ConfigureAwait(false);
-            return keys.Count == 0 ? (RemoteManifest.Empty(id), null)
-                : keys.Contains(key) ? throw new IOException($"{key} is listed, but was not found")
-                : (null, null);
-        }
-
-        if (RemoteManifest.TryRead(stored.Content) is { } manifest && manifest.Log == id)
-        {
-            return (manifest, stored.Version);
-        }
-
-        // A manifest that counts as damaged is replaced, so one wrong answer must not be enough.
-        return await services.Store.GetAsync(key, cancel).ConfigureAwait(false) is { } again && again.Version == stored.Version && again.Content.AsSpan().SequenceEqual(stored.Content)
-            ? (null, stored.Version)
-            : throw new IOException($"the store has returned wrong bytes for {key}");
-    }
-
     /// <summary>Writes a segment's objects, and reads them back.</summary>
     public async Task UploadAsync(RemoteIndex index, ReadOnlyMemory<byte> batches, CancellationToken cancel)
     {

@@ -26,6 +26,9 @@ internal sealed record TierServices(IObjectStore Store, RemoteCache Cache, Buffe
     /// <summary>Large enough that requests cost little, and small enough that the first records arrive soon. Simulations set a small size.</summary>
     public int ChunkBytes { get; init; } = 4 * 1024 * 1024;
 
+    /// <inheritdoc cref="Core.Tiering.ReplicaView.PageSegments"/>
+    public Func<int?> PageSegments { get; init; } = static () => null;
+
     /// <summary>Limits the searches by time, each of which has a chunk in memory.</summary>
     public SemaphoreSlim Searches { get; } = new(16);
 

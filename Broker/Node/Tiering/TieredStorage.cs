@@ -48,6 +48,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
             Interval = TimeSpan.FromMilliseconds(Math.Clamp(intervalMs, 50, 3_600_000)),
             ReadElsewhere = tiering.ReadElsewhere,
             Counters = counters,
+            PageSegments = () => metadata.Image.HasManifestPages ? tiering.PageSegments : null,
         };
     }
 

@@ -19,4 +19,7 @@ public sealed record TieringOptions(IObjectStore Store)
 
     /// <summary>Gets the records of a damaged object; null: only the local log can repair one.</summary>
     public OtherRegionReader? ReadElsewhere { get; init; }
+
+    /// <summary>The segments in one page of a manifest. Tests set a small number.</summary>
+    internal int PageSegments { get; init; } = Core.Tiering.ManifestPage.DefaultSegments;
 }

@@ -57,6 +57,7 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
                 Interval = TimeSpan.FromMilliseconds(400),
                 SegmentBytes = 700,
                 ChunkBytes = 300,
+                PageSegments = () => world.PageSegments,
                 NextSeed = world.Random.NextBits,
                 ReadElsewhere = (_, _, _, offset, _, _) => Task.FromResult<ReadOnlyMemory<byte>>(world.Truth.Read(offset)),
             },

@@ -161,7 +161,7 @@ internal sealed class TieringFaults(TieringSimulation world)
                 disk.IsFull = true;
                 world.After(random.Next(2_000), () => disk.IsFull = false);
                 break;
-            case 7 when store.Objects.Keys.Where(key => _losesManifests || key != RemoteKeys.Manifest(TieringSimulation.LogId)).ToList() is { Count: > 0 } keys && isCalm:
+            case 7 when store.Objects.Keys.Where(MayDamage).ToList() is { Count: > 0 } keys && isCalm:
                 world.Count("damage");
                 store.Damage(_losesManifests && random.Chance(0.5) ? keys[^1] : keys[random.Next(keys.Count)]);
                 break;
@@ -182,6 +182,8 @@ internal sealed class TieringFaults(TieringSimulation world)
                 break;
         }
     }
+
+    private bool MayDamage(string key) => _losesManifests || RemoteKeys.SegmentOf(TieringSimulation.LogId, key) is not null;
 
     /// <summary>It continues to lead as far as it knows, and reaches the store.</summary>
     private void CutOff(TieredBroker broker, bool pauses)

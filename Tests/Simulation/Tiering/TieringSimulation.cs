@@ -15,6 +15,8 @@ internal sealed class TieringSimulation : SimulatedWorld
     private const int FaultsForMs = 14_000;
 
     private readonly TieringFaults _faults;
+    private readonly int _pageSegments;
+    private readonly long _upgradeMs;
 
     // No log start above this offset was ever asked for.
     private long _allowedStart;
@@ -39,12 +41,12 @@ internal sealed class TieringSimulation : SimulatedWorld
             Remote = new(0, Uploads: true, Random.Chance(0.3) ? TimeSpan.FromSeconds(2) : null, Random.Next(3) * 900),
         };
         _faults = new(this);
-
-        // A repair from the other region would hide a wrong deletion.
-        Store.Deleting = keys => Invariant.Require(
-            "S2", Manifest?.Segments.Any(segment => segment.EndOffset > _allowedStart && keys.Contains(RemoteKeys.Records(LogId, segment.Name))) != true,
-            $"a segment that the manifest names is deleted. {this}");
+        (_pageSegments, _upgradeMs) = (1 + Random.Next(5), Random.Chance(0.3) ? Random.Next(FaultsForMs) : 0);
+        Store.Deleting = CheckDeletion;
     }
+
+    /// <summary>Null until the cluster's feature level rises.</summary>
+    public int? PageSegments => NowMs >= _upgradeMs ? _pageSegments : null;
 
     public TierBug Bug { get; }
 
@@ -71,7 +73,10 @@ internal sealed class TieringSimulation : SimulatedWorld
     public Action<string>? Trace { get; init; }
 
     /// <summary>The store's manifest; null if it is missing or damaged.</summary>
-    public RemoteManifest? Manifest => Store.Objects.GetValueOrDefault(RemoteKeys.Manifest(LogId)) is { } stored ? RemoteManifest.TryRead(stored.Content) : null;
+    public RemoteManifest? Manifest =>
+        Root?.TryJoin(name => RemoteFormat.TryReadPage(Store.Objects.GetValueOrDefault(RemoteKeys.Page(LogId, name))?.Content, name));
+
+    private ManifestRoot? Root => RemoteFormat.TryReadRoot(Store.Objects.GetValueOrDefault(RemoteKeys.Manifest(LogId))?.Content ?? []);
 
     private long WallMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -136,6 +141,19 @@ internal sealed class TieringSimulation : SimulatedWorld
     public override string ToString() => $"True end {Truth.End}; store {Manifest?.StartOffset}-{Manifest?.EndOffset} by {Manifest?.Owner.Term.LeaderEpoch}; ISR {Controller.State.InSync}; {string.Join("; ", (object[])Brokers)}";
 
     protected override SimulatedProcess? ProcessAt(int address) => Brokers[address];
+
+    /// <summary>A repair would hide a wrong deletion.</summary>
+    private void CheckDeletion(IReadOnlyList<string> keys)
+    {
+        var needed = (Manifest?.Segments ?? []).Where(segment => segment.EndOffset > _allowedStart)
+            .Select(static segment => RemoteKeys.Records(LogId, segment.Name))
+            .Concat((Root?.Pages ?? []).Select(static name => RemoteKeys.Page(LogId, name)));
+        Invariant.Require("S2", !needed.Any(keys.Contains), $"an object that the manifest names is deleted. {this}");
+        if (keys.Any(static key => RemoteKeys.PageOf(LogId, key) is not null))
+        {
+            Count("deleted page");
+        }
+    }
 
     private void UseLog() => After(1 + Random.Next(120), () =>
     {
@@ -202,8 +220,11 @@ internal sealed class TieringSimulation : SimulatedWorld
         Await("S4", () => Brokers.All(broker => broker.Partition.SizeBytes <= localBytes + Settings.SegmentBytes), "local segments are not deleted");
         RunUntil(NowMs + 4_000);
         Time.Skip(TimeSpan.FromDays(8));
-        Await("S5", () => Manifest is { Abandoned.IsEmpty: true } manifest && Store.Objects.Count == 1 + (2 * manifest.Segments.Length)
+        Await("S5", () => Manifest is { Abandoned.IsEmpty: true } manifest
+            && Store.Objects.Count == 1 + manifest.Pages.Length + (2 * manifest.Segments.Length)
             && manifest.Names.All(name => Store.Objects.ContainsKey(RemoteKeys.Records(LogId, name))), "the store does not have exactly the manifest's objects");
+        var isPaged = Root!.Rest.Segments.Length < _pageSegments || Root.Pages.Length >= ManifestPage.MaxNewPerWrite;
+        Invariant.Require("S5", isPaged, $"the root has segments that fill a page. {this}");
         DeleteTopic();
         Invariant.Require("S1", Errors.First is null, $"a broker has logged an error: {Errors.First}");
     }

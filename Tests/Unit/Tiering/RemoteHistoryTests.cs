@@ -34,6 +34,27 @@ public class RemoteHistoryTests
     }
 
     [Fact]
+    public void The_copy_has_a_file_for_each_page_and_writes_it_once()
+    {
+        var files = new OpenFiles(10);
+        var log = new SegmentedLog(_disk, files, Folder, Guid.Empty, [new Segment(_disk, files, Folder, baseOffset: 100)]);
+        var settings = new Broker.Core.Metadata.LogSettings { Remote = new(0, Uploads: true, null, 0) };
+        var manifest = ManifestPagesTests.Paged(ManifestPagesTests.WithSegments(10), size: 3);
+        log.History = RemoteHistory.Write(_disk, log, manifest);
+        Assert.Equal(manifest.ToBytes(), RemoteHistory.Load(_disk, Folder, settings)!.Manifest!.ToBytes());
+
+        // A page that was written again would be intact.
+        _disk.ReplaceAll(Path.Combine(Folder, manifest.Pages[1].Name + LogNames.RemotePageSuffix), [1], durable: true);
+        RemoteHistory.Write(_disk, log, manifest.From(35));
+        log.History = RemoteHistory.Load(_disk, Folder, settings);
+        Assert.Null(log.History!.Manifest);
+
+        RemoteHistory.Write(_disk, log, manifest.From(35));
+        Assert.Equal(manifest.From(35).ToBytes(), RemoteHistory.Load(_disk, Folder, settings)!.Manifest!.ToBytes());
+        Assert.Equal(2, _disk.ListFiles(Folder).Count(file => file.Name.EndsWith(LogNames.RemotePageSuffix, StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public void The_snapshot_at_the_start_of_a_segment_outlives_later_checkpoints()
     {
         var snapshots = new ProducerSnapshots(_disk, Folder, newestOffset: -1, activeBaseOffset: 0);

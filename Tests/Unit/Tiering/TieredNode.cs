@@ -45,12 +45,15 @@ internal sealed class TieredNode : IObjectStore, IAsyncDisposable
     public IReadOnlyList<string> Keys => _store.ListAsync(RemoteKeys.Topics, CancellationToken.None).GetAwaiter().GetResult();
 
     /// <summary>Starts with local.retention.bytes=0, unless the settings say otherwise.</summary>
-    public static async Task<TieredNode> StartAsync(int partitions = 1, params (string Name, string Value)[] configs)
+    public static Task<TieredNode> StartAsync(int partitions = 1, params (string Name, string Value)[] configs) =>
+        StartWithPagesAsync(ManifestPage.DefaultSegments, partitions, configs);
+
+    public static async Task<TieredNode> StartWithPagesAsync(int pageSegments, int partitions, params (string Name, string Value)[] configs)
     {
         var node = new TieredNode();
         node.Broker = await GroupNode.StartAsync(configure: options => options with
         {
-            Tiering = new(node) { CacheBytes = CacheBytes },
+            Tiering = new(node) { CacheBytes = CacheBytes, PageSegments = pageSegments },
             Properties = new Dictionary<string, string> { ["remote.log.manager.task.interval.ms"] = "50" },
         });
         var all = new Dictionary<string, string?> { ["remote.storage.enable"] = "true", ["segment.bytes"] = "1048576", ["local.retention.bytes"] = "0" };

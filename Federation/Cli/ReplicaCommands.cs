@@ -30,7 +30,7 @@ internal static class ReplicaCommands
             Description = "When all replicas have moved, set the cluster's min.insync.replicas to this. Use it after growing from one broker",
             CustomParser = NumberOption.ReadIfSaid,
         };
-        return new Command("balance", "Moves replicas until all brokers have equally many, and elects the preferred leaders. Use it after adding a broker")
+        return new Command("balance", "Moves replicas until the brokers have about equally many bytes, and spreads the leaders")
         {
             ClusterCommands.Cluster, without, Replicas, minInSync, DryRun, Cancel,
         }.Does(async (client, parsed, format, cancel) =>
@@ -78,7 +78,24 @@ internal static class ReplicaCommands
     /// <summary>Says how much the moves still have to copy.</summary>
     public static string Left(IReadOnlyCollection<ReplicaMove> moves) => moves.Any(static move => move.LeftBytes is null)
         ? "an unknown number of bytes left"
-        : string.Create(CultureInfo.InvariantCulture, $"{(double)moves.Sum(static move => move.LeftBytes!.Value) / BytesPerMegabyte:#,0.#} MB left");
+        : $"{Megabytes(moves.Sum(static move => move.LeftBytes!.Value))} MB left";
+
+    private static string Megabytes(long bytes) => ((double)bytes / BytesPerMegabyte).ToString("#,0.#", CultureInfo.InvariantCulture);
+
+    private static void SayBytes(ReplicaMoveList planned)
+    {
+        if (planned.Brokers is not { Length: > 0 } brokers)
+        {
+            return;
+        }
+
+        string Range(Func<BrokerBytes, long> bytes) => $"{Megabytes(brokers.Min(bytes))} to {Megabytes(brokers.Max(bytes))} MB";
+        Output.Say($"The brokers have {Range(static broker => broker.Bytes)}.");
+        if (planned.Moves.Sum(static move => move.LeftBytes ?? 0) is > 0 and var copied)
+        {
+            Output.Say($"The moves copy {Megabytes(copied)} MB. Then the brokers have {Range(static broker => broker.PlannedBytes)}.");
+        }
+    }
 
     private static async Task<int> RunAsync(ControlClient client, ParseResult parsed, MoveReplicasBody body, string? cluster, string format, CancellationToken cancel)
     {
@@ -96,6 +113,7 @@ internal static class ReplicaCommands
         body = body with { Replicas = parsed.GetValue(Replicas), DryRun = parsed.GetValue(DryRun) };
         var planned = await BeginAsync(client, body, cluster, cancel).ConfigureAwait(false);
         Print(planned, format, to);
+        SayBytes(planned);
         if (body.DryRun)
         {
             return ExitCode.Ok;
@@ -127,7 +145,9 @@ internal static class ReplicaCommands
         }
 
         await client.PostAsync($"/v1/cluster/leaders{selection}", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
-        Output.Say("Replicas and leaders are evenly spread.");
+        Output.Say(planned.Brokers is null
+            ? "Replicas and leaders are evenly spread."
+            : "Replicas and leaders are evenly spread, as far as racks and the sizes of partitions allow.");
         return ExitCode.Ok;
     }
 

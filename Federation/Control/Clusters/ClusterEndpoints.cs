@@ -72,6 +72,7 @@ internal static class ClusterEndpoints
     }
 
     private static IResult Answer(MoveOutcome outcome) => outcome.Error == FederationError.None
-        ? Results.Json(new ReplicaMoveList(outcome.Moves) { Begun = outcome.Begun }, ClusterJson.Default.ReplicaMoveList)
+        ? Results.Json(
+            new ReplicaMoveList(outcome.Moves) { Begun = outcome.Begun, Brokers = outcome.Brokers }, ClusterJson.Default.ReplicaMoveList)
         : Problems.Result(outcome.Error, outcome.Message);
 }

@@ -15,10 +15,14 @@ internal sealed record MoveOutcome(FederationError Error, string? Message, Repli
 {
     /// <inheritdoc cref="ReplicaMoveList.Begun"/>
     public int? Begun { get; init; }
+
+    /// <inheritdoc cref="ReplicaMoveList.Brokers"/>
+    public BrokerBytes[]? Brokers { get; init; }
 }
 
 /// <summary>
-/// Spreads replicas and preferred leaders evenly over a cluster's brokers. Uses only the Kafka protocol, and keeps no state: the cluster carries out the moves.
+/// Spreads bytes and preferred leaders evenly over a cluster's brokers.
+/// Uses only the Kafka protocol, and keeps no state: the cluster carries out the moves.
 /// Each method throws <see cref="IOException"/> when no broker answers in time, or the cluster has no controller.
 /// </summary>
 internal sealed class ReplicaMover(ClusterInspector cluster)
@@ -127,13 +131,32 @@ internal sealed class ReplicaMover(ClusterInspector cluster)
             return Refused(FederationError.Conflict, $"replicas of {moving} partitions are still moving: wait until they have, or cancel these moves");
         }
 
-        var moves = ReplicaPlan.Make(hosts.Select(static broker => new ReplicaHost(broker.BrokerId, broker.Rack)), partitions, topic, body.Replicas)
-            .Select(p => (After: p, Before: before[(p.Topic, p.Partition)]))
-            .Select(static p => new ReplicaMove(
-                p.After.Topic, p.After.Partition, [.. p.After.Brokers], [.. p.After.Brokers.Except(p.Before)], [.. p.Before.Except(p.After.Brokers)])).ToList();
+        if (topic is null)
+        {
+            var sizes = await ReplicaSizes.ReadAsync(calls, brokers, cancel).ConfigureAwait(false);
+            if (hosts.Find(broker => !sizes.Has(broker.BrokerId)) is { BrokerId: var silent })
+            {
+                return Refused(
+                    FederationError.Conflict,
+                    $"broker {silent} does not report the sizes of its replicas (DescribeLogDirs): try again when it answers");
+            }
+
+            partitions = partitions.ConvertAll(partition => partition with { Bytes = sizes.Of(partition) });
+        }
+
+        var plan = ReplicaPlan.Make(hosts.Select(static one => new ReplicaHost(one.BrokerId, one.Rack)), partitions, topic, body.Replicas);
+        var moves = plan.Select(after => MoveTo(after, before[(after.Topic, after.Partition)], hasSize: topic is null)).ToList();
+        var bytes = topic is null ? ReplicaSizes.Sum(hosts, partitions, plan) : null;
         int? begun = !body.DryRun && atMost is { } most && most < moves.Count ? Math.Max(1, most) : null;
         return (body.DryRun ? null : await AlterAsync(calls, moves.Take(begun ?? moves.Count), static move => [.. move.Replicas], cancel).ConfigureAwait(false))
-            ?? new MoveOutcome(FederationError.None, null, [.. moves]) { Begun = begun };
+            ?? new MoveOutcome(FederationError.None, null, [.. moves]) { Begun = begun, Brokers = bytes };
+    }
+
+    private static ReplicaMove MoveTo(PartitionReplicas after, IReadOnlyList<int> before, bool hasSize)
+    {
+        int[] adding = [.. after.Brokers.Except(before)];
+        long? bytes = hasSize ? adding.Length * after.Bytes : null;
+        return new(after.Topic, after.Partition, [.. after.Brokers], adding, [.. before.Except(after.Brokers)], bytes);
     }
 
     /// <summary>Why the chosen brokers cannot have the replicas; null if they can.</summary>

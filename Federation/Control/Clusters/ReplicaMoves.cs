@@ -38,7 +38,7 @@ internal static class ReplicaMoves
         var sizes = new Dictionary<int, Dictionary<(string Topic, int Partition), long>>();
         foreach (var broker in brokers.Where(broker => !broker.IsFenced && involved.Contains(broker.BrokerId)))
         {
-            if (await SizesAsync(calls, broker, moves, cancel).ConfigureAwait(false) is { } found)
+            if (await SizesAsync(calls, broker, moves, SizesLimit, cancel).ConfigureAwait(false) is { } found)
             {
                 sizes.Add(broker.BrokerId, found);
             }
@@ -55,27 +55,29 @@ internal static class ReplicaMoves
             : null;
     }
 
-    /// <summary>The sizes of the moving partitions on one broker; null if it does not answer, or denies the request.</summary>
-    private static async Task<Dictionary<(string Topic, int Partition), long>?> SizesAsync(
-        ClusterClient calls, Broker broker, List<ReplicaMove> moves, CancellationToken cancel)
+    /// <summary>The sizes of replicas on one broker; null if it does not answer, or denies the request.</summary>
+    /// <param name="moves">Only their partitions; null: all.</param>
+    public static async Task<Dictionary<(string Topic, int Partition), long>?> SizesAsync(
+        ClusterClient calls, Broker broker, List<ReplicaMove>? moves, TimeSpan timeout, CancellationToken cancel)
     {
+        var topics = moves?.GroupBy(static move => move.Topic, StringComparer.Ordinal);
         var request = new DescribeLogDirsRequest
         {
-            Topics = [.. moves.GroupBy(static move => move.Topic, StringComparer.Ordinal).Select(static topic => new DescribeLogDirsRequest.DescribableLogDirTopic
+            Topics = topics?.Select(static topic => new DescribeLogDirsRequest.DescribableLogDirTopic
             {
                 Topic = topic.Key,
                 Partitions = [.. topic.Select(static move => move.Partition)],
-            })],
+            }).ToList(),
         };
         using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        late.CancelAfter(SizesLimit);
+        late.CancelAfter(timeout);
         try
         {
             using var reply = await calls.CallAsync<DescribeLogDirsRequest, DescribeLogDirsResponse>(
-                new DnsEndPoint(broker.Host, broker.Port), request, LogDirsVersion, late.Token).ConfigureAwait(false);
+                new DnsEndPoint(broker.Host, broker.Port), request, LogDirsVersion, late.Token, timeout).ConfigureAwait(false);
             return reply.Message.Results.Count == 0 ? null : reply.Message.Results.SelectMany(static directory => directory.Topics)
                 .SelectMany(static topic => topic.Partitions.Where(static p => !p.IsFutureKey).Select(p => (Name: (topic.Name, p.PartitionIndex), p.PartitionSize)))
-                .ToDictionary(static p => p.Name, static p => p.PartitionSize);
+                .DistinctBy(static p => p.Name).ToDictionary(static p => p.Name, static p => p.PartitionSize);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {

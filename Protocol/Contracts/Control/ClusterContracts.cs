@@ -44,9 +44,15 @@ public sealed record ReplicaMoveList(ReplicaMove[] Moves)
     /// How many of the moves begin now, the first ones: as many as the parameter `atMost` allows. Repeat the request when they have ended. Absent: all moves begin.
     /// </summary>
     public int? Begun { get; init; }
+
+    /// <summary>The brokers that may have replicas afterwards. Absent for the moves of one topic, and for cancelled moves.</summary>
+    public BrokerBytes[]? Brokers { get; init; }
 }
 
-/// <summary>Body of `POST /v1/cluster/moves`: spreads replicas and preferred leaders evenly over the brokers.</summary>
+/// <summary>The size of a broker's replicas, now and after all moves of a plan.</summary>
+public sealed record BrokerBytes(int Id, long Bytes, long PlannedBytes);
+
+/// <summary>Body of `POST /v1/cluster/moves`: spreads bytes and preferred leaders evenly over the brokers.</summary>
 public sealed record MoveReplicasBody
 {
     /// <summary>Move only this topic's replicas. Absent: the replicas of all topics.</summary>

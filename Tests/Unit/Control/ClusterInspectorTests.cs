@@ -80,6 +80,31 @@ public class ClusterInspectorTests
     }
 
     [Fact]
+    public async Task Bytes_move_although_all_brokers_have_equally_many_replicas()
+    {
+        await using var cluster = new BrokerCluster(3);
+        await cluster.StartAsync(1, 2, 3);
+        var mover = new ReplicaMover(new([.. cluster.Controllers.Select(c => new DnsEndPoint(c.Host, c.Port))], Clock.System));
+        var first = cluster.Nodes[1];
+        await first.Metadata.ExecuteAsync(new ClusterCommand.CreateTopics(
+            [new("t", -1, -1, [.. Enumerable.Range(0, 9).Select(i => new PartitionAssignment(i, [1 + (i / 3)]))], [])], false, 1));
+        foreach (var index in Enumerable.Range(0, 3))
+        {
+            await Wait.UntilAsync(() => first.Partitions.FindTopic("t")?.Partitions[index].IsWritable == true);
+            var batch = new Protocol.Wire.Records.RecordBatchBuilder();
+            batch.Append(Clock.System.WallMs, (byte[]?)null, new byte[1_010_000]);
+            Assert.Equal(Protocol.Wire.ErrorCode.None, first.Partitions.FindTopic("t")!.Partitions[index].Append(batch.Build(), 9).Error);
+        }
+
+        await Wait.UntilAsync(() => cluster.Nodes.Values.All(node => node.Metadata.Image.Find("t") is not null));
+        var plan = await mover.MoveAsync(new(), null, CancellationToken.None);
+        Assert.Equal([(3L, 1L), (0L, 1L), (0L, 1L)], plan.Brokers!.Select(b => (b.Bytes / 1_000_000, b.PlannedBytes / 1_000_000)));
+        Assert.Equal(2, plan.Moves.Sum(move => move.LeftBytes) / 1_000_000);
+        await Wait.UntilAsync(async () => await mover.MoveAsync(new() { DryRun = true }, null, CancellationToken.None)
+            is { Moves: [], Brokers: { } brokers } && brokers.All(broker => broker.Bytes / 1_000_000 == 1));
+    }
+
+    [Fact]
     public async Task Replicas_and_leaders_move_until_all_brokers_have_equally_many()
     {
         await using var cluster = new BrokerCluster(3);

@@ -82,6 +82,10 @@ public sealed class FederationHost : IAsyncDisposable
         if (_options.Node is not null && _parts.OfType<LedgerAccess>().FirstOrDefault() is { } access)
         {
             ends = [.. ends, RegionExit.UntilRemovedAsync(access.Ledger, _options.Regions[0].Region, Clock.System, cancel)];
+            if (_options.Witness is null && _regions.Find(_options.Regions[0].Region.Name) is { } own)
+            {
+                ends = [.. ends, RegionExit.UntilSlotChangesAsync(access.Ledger, own.Region, own.Slot, cancel)];
+            }
         }
 
         return await Task.WhenAny(ends).ConfigureAwait(false) is Task<string> { IsCanceled: false } stopped ? await stopped.ConfigureAwait(false) : null;

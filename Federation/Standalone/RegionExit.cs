@@ -27,6 +27,13 @@ internal static class RegionExit
         return $"region {region} was removed from the federation. After `fed region add {region}`, it joins again when it starts";
     }
 
+    /// <summary>Returns the reason for operators when the region has joined again with another slot than this process uses.</summary>
+    public static async Task<string> UntilSlotChangesAsync(IControlLedger ledger, RegionId region, int slot, CancellationToken cancel)
+    {
+        await ledger.UntilAsync(image => image.Regions.GetValueOrDefault(region.Name, slot) != slot, cancel).ConfigureAwait(false);
+        return $"region {region} has joined the federation again, and has other producer ids now. Start this process again";
+    }
+
     /// <summary>A lost region learns of its removal only after it has started with its old disks. By then, an operator may have added it again.</summary>
     private static async Task<bool> TryJoinAsync(IControlLedger ledger, RegionId region, CancellationToken cancel)
     {

@@ -68,7 +68,8 @@ public sealed class RpoWatch
     {
         if (_copies.Count == Limits.MaxRegions && !_copies.ContainsKey(region))
         {
-            return;
+            // Some of these regions were removed. Forgetting the one that is furthest behind acknowledges nothing too early.
+            _copies.Remove(_copies.MinBy(static copy => copy.Value).Key);
         }
 
         _copies[region] = end;
@@ -81,6 +82,9 @@ public sealed class RpoWatch
 
         _marks.RemoveAll(mark => mark.End <= CopiedEnd);
     }
+
+    /// <summary>The regions whose copies it remembers.</summary>
+    internal IEnumerable<string> Regions => _copies.Keys;
 
     /// <summary>For how long other regions have lacked a record; zero if they have all.</summary>
     public TimeSpan Age(Instant now) => _marks.Count == 0 ? TimeSpan.Zero : now - _marks[0].Since;

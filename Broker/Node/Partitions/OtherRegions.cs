@@ -111,9 +111,10 @@ internal sealed class OtherRegions
             var now = _clock.Monotonic;
             _watch.Copied(region, end, now);
             done = _waiters.TakeUpTo(_watch.AcknowledgedEnd(now));
-            if (_isCommittedOnly.Count < Kernel.Limits.MaxRegions || _isCommittedOnly.ContainsKey(region))
+            _isCommittedOnly[region] = isCommittedOnly;
+            if (_isCommittedOnly.Count > Kernel.Limits.MaxRegions)
             {
-                _isCommittedOnly[region] = isCommittedOnly;
+                _isCommittedOnly.Remove(_isCommittedOnly.Keys.Except(_watch.Regions).First());
             }
 
             // Another kind of region may have the records without their marker. The coordinator then sends the marker again.

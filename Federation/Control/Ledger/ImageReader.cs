@@ -51,6 +51,9 @@ internal static class ImageReader
                 case nameof(FederationImage.RemovedRegions):
                     image = image with { RemovedRegions = ReadPart(ref reader, image.RemovedRegions) };
                     break;
+                case nameof(FederationImage.SlotRanges):
+                    image = image with { SlotRanges = ReadPart(ref reader, image.SlotRanges) };
+                    break;
                 case nameof(FederationImage.Leftovers):
                     image = image with { Leftovers = ReadPart(ref reader, image.Leftovers) };
                     break;

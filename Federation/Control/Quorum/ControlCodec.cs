@@ -49,7 +49,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.LinkProcessesChanged or FederationRecord.LinkLimitSet => SeveralClusters,
         FederationRecord.PasswordImported or FederationRecord.ClientsRouted => Guarantees,
         FederationRecord.RolesClaimed => Standbys,
-        FederationRecord.OfDrill => Guarantees,
+        FederationRecord.OfDrill or FederationRecord.SlotReused => Guarantees,
         FederationRecord.OfEvents => Events,
         FederationRecord.ClusterAdded added when Core.Clusters.ClusterCredentials.HasTokens(added.Credentials) => Guarantees,
         FederationRecord.ClusterImported { Foreign: not null } => Guarantees,

@@ -1,6 +1,5 @@
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
-using Kernel;
 using Kernel.Ids;
 using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
 
@@ -41,9 +40,6 @@ public static class ClusterRules
     /// <summary>The refusal for a cluster whose brokers report the id of a member.</summary>
     public static string AlreadyMember(FederatedCluster member, string clusterId) =>
         $"these brokers are already a member: cluster {member.Name} of region {member.Region} has their cluster id, {clusterId}";
-
-    /// <summary>The lowest slot of a further cluster. Their slots are given downwards and those of regions upwards, so regions get the same ones as in older versions.</summary>
-    internal static int LowestSlot(FederationImage image) => image.Clusters.Values.Min(static cluster => cluster.Slot) ?? Limits.MaxRegions;
 
     internal static Decision Decide(FederationImage image, FederationCommand.OfCluster command) => command switch
     {
@@ -94,6 +90,7 @@ public static class ClusterRules
                 TenantMoves.TenantMoveRules.Without(image, cluster.Name),
                 cluster with { Owner = null, State = ClusterState.Draining, IsForMirrors = false, Foreign = null, Excluded = null }),
             FederationRecord.ClusterNoted noted => With(image, cluster with { Kind = noted.ClusterKind, ClusterId = noted.ClusterId, Load = noted.Load }),
+            FederationRecord.SlotReused reused => ClusterSlots.Apply(image, reused),
             FederationRecord.TenantPlaced placed => TenantPlacements.Apply(image, placed),
             _ => image,
         };
@@ -132,9 +129,13 @@ public static class ClusterRules
                 : new([], new FederationReply(FederationError.None, Slot: image.SlotOf(known)));
         }
 
-        return (known?.Slot ?? FreeSlot(image)) is { } slot
-            ? new([new FederationRecord.ClusterReserved(reserve.Cluster, reserve.Region, slot)], new FederationReply(FederationError.None, Slot: slot))
-            : NoSlot();
+        if (ClusterSlots.For(image, reserve.Cluster, reserve.Region, known?.Slot) is not var (slot, records))
+        {
+            return Refuse(FederationError.Invalid, ClusterSlots.NoneLeft);
+        }
+
+        var reserved = new FederationRecord.ClusterReserved(reserve.Cluster, reserve.Region, slot);
+        return new([.. records, reserved], new FederationReply(FederationError.None, Slot: slot));
     }
 
     private static Decision Add(FederationImage image, FederationCommand.AddCluster add)
@@ -167,9 +168,10 @@ public static class ClusterRules
         }
 
         // The producer ids of this product's brokers follow the clock, so they can use a slot again. Each cluster of Apache Kafka counts from zero.
-        if (((add.Kind == ClusterKind.Federation || known?.ClusterId == add.ClusterId ? known?.Slot : null) ?? FreeSlot(image)) is not { } slot)
+        var own = add.Kind == ClusterKind.Federation || known?.ClusterId == add.ClusterId ? known?.Slot : null;
+        if (ClusterSlots.For(image, add.Cluster, add.Region, own) is not var (slot, records))
         {
-            return NoSlot();
+            return Refuse(FederationError.Invalid, ClusterSlots.NoneLeft);
         }
 
         if (add.BrokerSlot is { } used && used != slot)
@@ -180,13 +182,10 @@ public static class ClusterRules
         }
 
         var added = new FederationRecord.ClusterAdded(add.Cluster, add.Region, slot, add.Kind, add.ClusterId, [.. add.Addresses.Distinct()], add.Credentials);
-        return add is { IsDraining: true, IsUpdate: false } ? Accept(added, new FederationRecord.ClusterStateChanged(add.Cluster, add.Region, ClusterState.Draining)) : Accept(added);
+        return add is { IsDraining: true, IsUpdate: false }
+            ? Accept([.. records, added, new FederationRecord.ClusterStateChanged(add.Cluster, add.Region, ClusterState.Draining)])
+            : Accept([.. records, added]);
     }
-
-    private static int? FreeSlot(FederationImage image) => LowestSlot(image) - 1 is var slot && slot >= image.Regions.Count + image.RemovedRegions.Count ? slot : null;
-
-    private static Decision NoSlot() =>
-        Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxRegions} clusters, including the regions' default clusters and those that were removed");
 
     private static Decision Drain(FederationImage image, FederatedCluster cluster, bool isDraining) =>
         isDraining == (cluster.State == ClusterState.Draining) ? Accept()

@@ -29,7 +29,7 @@ public enum ClusterState
     /// <summary>Its brokers have started and got their slot. No operator has added it yet.</summary>
     Reserved,
 
-    /// <summary>An operator has removed it. The ledger keeps its slot, because records on other clusters may have producer ids with it.</summary>
+    /// <summary>An operator has removed it. It keeps its slot until another cluster needs that.</summary>
     Removed,
 }
 

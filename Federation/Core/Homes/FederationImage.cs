@@ -14,11 +14,17 @@ public sealed record FederationImage
     /// <summary>How many records led here.</summary>
     public long Version { get; init; }
 
-    /// <summary>The regions that take part, with their slots. A slot is never given twice: it is the high part of a region's producer ids.</summary>
+    /// <summary>The regions that take part, with their slots. A slot is the high part of a region's producer ids.</summary>
     public ImmutableSortedDictionary<string, int> Regions { get; init; } = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 
     /// <summary>The regions that were removed and have not joined again.</summary>
     public ImmutableSortedDictionary<string, Removal.RemovedRegion> RemovedRegions { get; init; } = ImmutableSortedDictionary.Create<string, Removal.RemovedRegion>(StringComparer.Ordinal);
+
+    /// <summary>
+    /// For each slot, a number that keeps the producer ids of its cluster apart from those of its earlier clusters; 0 for its first
+    /// cluster. Empty until a slot is given a second time.
+    /// </summary>
+    public ImmutableArray<int> SlotRanges { get; init; } = [];
 
     /// <summary>The deleted topics that regions still have to delete, because they were removed before they had.</summary>
     public ImmutableArray<Removal.Leftover> Leftovers { get; init; } = [];

@@ -221,10 +221,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.Conflict, $"{cluster.Name} is the name of a cluster of {cluster.Region}: give the region another name");
         }
 
-        slot = Image.RemovedRegions.GetValueOrDefault(join.Region.Name)?.Slot ?? (Image.Regions.Count + Image.RemovedRegions.Count);
-        return slot < ClusterRules.LowestSlot(Image)
-            ? new([new FederationRecord.RegionJoined(join.Region.Name, slot)], new FederationReply(FederationError.None, Slot: slot))
-            : Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxRegions} regions and further clusters, including those that were removed");
+        var name = join.Region.Name;
+        return ClusterSlots.For(Image, name, name, Image.RemovedRegions.GetValueOrDefault(name)?.Slot) is var (given, records)
+            ? new([.. records, new FederationRecord.RegionJoined(name, given)], new FederationReply(FederationError.None, Slot: given))
+            : Refuse(FederationError.Invalid, ClusterSlots.NoneLeft);
     }
 
     private Decision<FederationRecord, FederationReply> Create(FederationCommand.CreateTopic create, Now now)

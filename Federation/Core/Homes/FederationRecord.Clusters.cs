@@ -13,7 +13,11 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(ClusterReleased), "released")]
     [JsonDerivedType(typeof(ClusterNoted), "noted")]
     [JsonDerivedType(typeof(TenantPlaced), "tenantPlaced")]
+    [JsonDerivedType(typeof(SlotReused), "slotReused")]
     public abstract record OfCluster(string Cluster, string Region) : FederationRecord;
+
+    /// <summary>The next record gives this cluster the slot of a removed one. See <see cref="FederationImage.SlotRanges"/>.</summary>
+    public sealed record SlotReused(string Cluster, string Region, int Slot, int Range) : OfCluster(Cluster, Region);
 
     /// <summary>A cluster that is not a member yet has its slot.</summary>
     public sealed record ClusterReserved(string Cluster, string Region, int Slot) : OfCluster(Cluster, Region);

@@ -27,7 +27,9 @@ internal static class RegionRules
         var isNew = !image.Nodes.TryGetValue(RegionNode.KeyOf(announce.Region, announce.Node), out var known);
         if (isNew && image.Nodes.Count >= RegionLimits.MaxNodes)
         {
-            return Refuse(FederationError.Invalid, $"a federation has at most {RegionLimits.MaxNodes} nodes");
+            return Refuse(
+                FederationError.Invalid,
+                $"a federation has at most {RegionLimits.MaxNodes} nodes: remove those that no longer run with `fed region forget`");
         }
 
         var isSame = known is not null && known.Addresses.Count == announce.Addresses.Count

@@ -12,9 +12,13 @@ namespace Federation.Core.Tenancy;
 /// brokers store the marked ids. All gateways of all regions agree without a table: they share the secret from which the mark is derived. An id has, from the highest
 /// bit: its format (3 bits), the cluster's slot (6), the tenant's mark, and the cluster's counter. In the short format, 010, the mark has 20 bits, and a bit that is 1 for
 /// Federation's brokers precedes a counter of 34. In the long format, 001, the mark has its first 14 bits, and the counter 41. Immutable.
+/// Apache Kafka in a slot that was used before has the format 0001: 12 bits of its range around a mark of 14, and a counter of 34.
 /// </summary>
 public sealed class TenantProducerIds
 {
+    /// <summary>How many of <see cref="Homes.FederationImage.SlotRanges"/> give different ids.</summary>
+    internal const int Ranges = 1 << (RangeFormatAt - RegionAt + LowRangeBits);
+
     // Above its counter, an id of Federation's brokers has the region (Broker/Node/Metadata/ProducerIds.cs), and an id of Apache Kafka has zeros.
     private const int ClusterCounterBits = 48;
     private const int ShortCounterBits = 34;
@@ -25,6 +29,8 @@ public sealed class TenantProducerIds
     private const int MarkAt = ShortCounterBits + 1;
     private const int RegionAt = MarkAt + MarkBits;
     private const int FormatAt = 61;
+    private const int RangeFormatAt = FormatAt - 1;
+    private const int LowRangeBits = LongCounterBits - ShortCounterBits;
     private const int MaxRegionSlot = (1 << (FormatAt - RegionAt)) - 1;
 
     private const long ShortMarkMask = ((1L << MarkBits) - 1) << MarkAt;
@@ -32,6 +38,7 @@ public sealed class TenantProducerIds
     private const long FormatMask = -1L << FormatAt;
     private const long ShortFormat = 0b010L << FormatAt;
     private const long LongFormat = 0b001L << FormatAt;
+    private const long RangeFormat = 1L << RangeFormatAt;
 
     // Brokers of earlier releases count from zero, as Apache Kafka does. If they have replaced it, the ids of the old producers are still in mirrors.
     private const long FromFederation = 1L << ShortCounterBits;
@@ -67,11 +74,25 @@ public sealed class TenantProducerIds
             : clusterId;
     }
 
+    /// <summary>The same for a slot that may have had other clusters. Only Apache Kafka would repeat their counters.</summary>
+    /// <param name="range">See <see cref="Homes.FederationImage.SlotRanges"/>.</param>
+    internal long FromSlot(int slot, int range, long clusterId)
+    {
+        if (range == 0 || clusterId is < 0 or >= 1L << ShortCounterBits)
+        {
+            return FromSlot(slot, clusterId);
+        }
+
+        var (high, low) = Math.DivRem(range % Ranges, 1L << LowRangeBits);
+        return RangeFormat | (high << RegionAt) | (_mark & LongMarkMask) | (low << ShortCounterBits) | clusterId;
+    }
+
     /// <summary>Whether a gateway gave this id to another tenant. False for an id without a mark, which a transactional producer has, or one from before an upgrade.</summary>
     public bool IsForeign(long id) => (id & FormatMask) switch
     {
         ShortFormat => ((id ^ _mark) & ShortMarkMask) != 0,
         LongFormat => ((id ^ _mark) & LongMarkMask) != 0,
+        0 when (id & RangeFormat) != 0 => ((id ^ _mark) & LongMarkMask) != 0,
         _ => false,
     };
 

@@ -21,7 +21,7 @@ internal sealed class InitProducerIdApi : CoordinatorApi<InitProducerIdRequest, 
     {
         if (CoordinatorKey(request) is null)
         {
-            response.ProducerId = r.Tenant.ProducerIds.FromSlot(r.Cluster.Slot, response.ProducerId);
+            response.ProducerId = r.Tenant.ProducerIds.FromSlot(r.Cluster.Slot, r.Cluster.SlotRange, response.ProducerId);
         }
     }
 }

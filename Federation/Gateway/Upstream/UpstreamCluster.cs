@@ -39,6 +39,9 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     /// <summary>The high bits of the producer ids that its tenants get.</summary>
     public int Slot => options.RegionSlot;
 
+    /// <summary>Keeps these ids apart from those of removed clusters that had the slot.</summary>
+    public int SlotRange => options.Directory is { } ledger ? Core.Clusters.ClusterSlots.RangeOf(ledger.Image, Slot) : 0;
+
     /// <summary>The known brokers and leaders.</summary>
     public RouteTable Routes => _routes;
 

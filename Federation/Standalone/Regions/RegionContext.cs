@@ -99,7 +99,7 @@ public sealed record FederationContext
 }
 
 /// <summary>What the parts of a region need to start.</summary>
-/// <param name="Slot">The region's permanent number in the ledger. It is the high bits of the region's producer ids.</param>
+/// <param name="Slot">The region's number in the ledger. It is the high bits of the region's producer ids.</param>
 public sealed record RegionContext(RegionOptions Options, int Slot, FederationContext Federation)
 {
     public RegionId Region => Options.Region;

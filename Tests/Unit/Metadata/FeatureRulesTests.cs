@@ -57,7 +57,7 @@ public class FeatureRulesTests
         var codec = new ClusterLedgerCodec(Ledgers.Configs());
         var records = ClusterLedger.SnapshotOf(Ledgers.Started().Image).ToList();
         Assert.Equal(
-            [("group.version", 3), ("share.version", 3), ("transaction.version", 2)],
+            [("federation.manifest.version", 4), ("group.version", 3), ("share.version", 3), ("transaction.version", 2)],
             records.Where(record => codec.LevelOf(record) > 1).Select(record => (Assert.IsType<ClusterRecord.FeatureChanged>(record).Name, (int)codec.LevelOf(record))));
     }
 

@@ -25,6 +25,11 @@ public sealed class RegionExitTests
         await ledger.UntilAsync(static image => image.Regions.ContainsKey("ap"), cancel).WaitAsync(Limit, cancel);
         Assert.False(exit.IsCompleted);
 
+        // Only a process that has started with another slot has to stop.
+        Assert.False(RegionExit.UntilSlotChangesAsync(ledger, ap, slot: 1, cancel).IsCompleted);
+        var reason = await RegionExit.UntilSlotChangesAsync(ledger, ap, slot: 2, cancel).WaitAsync(Limit, cancel);
+        Assert.Contains("Start this process again", reason, StringComparison.Ordinal);
+
         ledger.Execute(remove);
         Assert.Contains("`fed region add ap`", await exit.WaitAsync(Limit, cancel), StringComparison.Ordinal);
     }

@@ -12,6 +12,18 @@ public class RpoWatchTests
     private static RpoWatch Watch(int maxSeconds, int regions = 1, long logEnd = 0) => new(new Rpo(TimeSpan.FromSeconds(maxSeconds), regions), logEnd, At(0));
 
     [Fact]
+    public void A_new_region_counts_after_any_number_of_removed_ones()
+    {
+        var watch = Watch(0);
+        for (var end = 1; end <= 200; end++)
+        {
+            watch.Appended(end, At(1));
+            watch.Copied($"region-{end}", end, At(1));
+            Assert.Equal(end, watch.AcknowledgedEnd(At(1)));
+        }
+    }
+
+    [Fact]
     public void With_a_maximum_of_0_every_record_waits_for_as_many_regions_as_it_needs()
     {
         var watch = Watch(0, regions: 2);

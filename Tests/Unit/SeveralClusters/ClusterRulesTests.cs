@@ -174,6 +174,9 @@ public sealed class ClusterRulesTests
             _ledger.Do(Add($"c{slot}"));
         }
 
+        Assert.Empty(Image.SlotRanges);
+        _ledger.Do(Add("c62"));
+        _ledger.Do(Add("c61"));
         Refused(Add("more"), $"at most {Limits.MaxRegions}");
         Refused(new JoinRegion(new("ap")), $"at most {Limits.MaxRegions}");
     }

@@ -21,6 +21,10 @@ public sealed record TenantDirectory
     /// <summary>The last changes of <see cref="Tenants"/>.</summary>
     internal ChangeSteps Steps { get; private init; } = new();
 
+    /// <summary>Deleted ones do not count: their entries only protect later tenants of that name.</summary>
+    internal bool IsFull() => Tenants.Count >= TenantLimits.MaxTenants
+        && Tenants.Values.Count(static account => account.State != TenantState.Deleted) >= TenantLimits.MaxTenants;
+
     /// <summary>The tenant with this name, even if it is suspended or deleted; null if there is none.</summary>
     public TenantAccount? Find(string tenant) => Tenants.GetValueOrDefault(tenant);
 

@@ -3,7 +3,7 @@ namespace Federation.Core.Tenancy.Accounts;
 /// <summary>Limits of the tenant directory, and of what a client may send before it is authenticated.</summary>
 public static class TenantLimits
 {
-    /// <summary>Tenants of a federation, deleted ones included. Twice as many as the simulator runs, because deleted ones count for ever.</summary>
+    /// <summary>Tenants of a federation, without deleted ones. Twice as many as the simulator runs.</summary>
     public const int MaxTenants = 20_000;
 
     /// <summary>Credentials of one tenant.</summary>

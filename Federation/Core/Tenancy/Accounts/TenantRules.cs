@@ -157,13 +157,13 @@ public static class TenantRules
 
         return image.Tenants.Find(create.Tenant) switch
         {
+            null or { State: TenantState.Deleted } when image.Tenants.IsFull() => Refuse(
+                FederationError.Invalid, $"a federation has at most {TenantLimits.MaxTenants} tenants: delete one first"),
             { State: TenantState.Deleted } deleted => WhyNotFree(image, deleted) is { } taken ? Refuse(FederationError.Conflict, taken)
                 : Accept(new FederationRecord.TenantCreated(create.Tenant, [.. create.Regions.Distinct()], create.Plan) { CreatedMs = Math.Max(1, now.WallMs) }),
             not null => Refuse(
                 FederationError.Conflict,
                 $"tenant {create.Tenant} exists: `fed tenant show {create.Tenant}` lists its credentials, `fed credential rotate NAME --tenant {create.Tenant}` gives one a new password"),
-            null when image.Tenants.Tenants.Count >= TenantLimits.MaxTenants => Refuse(
-                FederationError.Invalid, $"a federation has at most {TenantLimits.MaxTenants} tenants"),
             null => Accept(new FederationRecord.TenantCreated(create.Tenant, [.. create.Regions.Distinct()], create.Plan)),
         };
     }

@@ -37,7 +37,8 @@ internal static class PolicyRules
         : set.Rules.Names is { } names && !IsPattern(names)
             ? $"'{names[..Math.Min(names.Length, MaxNamesChars)]}' are not names of topics: write for example orders-*,billing-*, with at most {MaxNamesChars} characters"
         : set.Topic.Length > 0 && account.Policies.Count > MaxTopics && !account.Policies.ContainsKey(set.Topic)
-            ? $"at most {MaxTopics} topics of a tenant can have rules of their own: set rules for the whole tenant"
+            ? $"at most {MaxTopics} topics of a tenant can have rules of their own: set rules for the whole tenant, "
+                + "or remove the rules of deleted topics"
         : null;
 
     private static bool IsPattern(string names) =>

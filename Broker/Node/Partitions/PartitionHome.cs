@@ -40,7 +40,10 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
     {
         var image = Topic.Image;
         var failoverEpoch = Math.Max(FailoverEpoch(image), ContinuedInEpoch);
-        if (Log.Producers is null || image.Mirror is not null || !Partition.IsLeader || Log.Current is not { } log || failoverEpoch == 0)
+
+        // While the log continues after its bucket, it can look writable before it has its producers. Only the lock waits for them.
+        var hasNoProducers = Log.Producers is null && ContinuedInEpoch == 0;
+        if (hasNoProducers || image.Mirror is not null || !Partition.IsLeader || Log.Current is not { } log || failoverEpoch == 0)
         {
             return ErrorCode.None;
         }

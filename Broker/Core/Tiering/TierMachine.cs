@@ -33,9 +33,6 @@ internal enum TierBug
     /// <summary>No leader looks for objects that nothing refers to.</summary>
     NeverLists,
 
-    /// <summary>A leader deletes the pages that a later leader has written.</summary>
-    DeletesLaterPages,
-
     /// <summary>No leader looks for damaged pages.</summary>
     NeverChecksPages,
 }
@@ -200,7 +197,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         var objects = keys.Select(key => RemoteKeys.SegmentOf(id, key)).OfType<SegmentName>().CountBy(static name => name).ToDictionary();
         _unreferenced.AddRange(objects.Keys.Except(_manifest.Names).Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterTerms));
         _unreferencedPages.AddRange(keys.Select(key => RemoteKeys.PageOf(id, key)).OfType<SegmentName>().Except(PagesOf(_manifest))
-            .Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterPages));
+            .Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterTerms));
         _listedTerm = objects.Keys.Select(static name => name.Term).Where(term => term.FencingEpoch == log.Owner.Term.FencingEpoch && Bug != TierBug.DeletesLaterTerms)
             .DefaultIfEmpty().MaxBy(static term => term.LeaderEpoch);
         foreach (var incomplete in _manifest.Segments.Where(segment => objects.GetValueOrDefault(segment.Name) < 2))

@@ -161,6 +161,10 @@ internal sealed class TieringFaults(TieringSimulation world)
                 disk.IsFull = true;
                 world.After(random.Next(2_000), () => disk.IsFull = false);
                 break;
+            case 6 or 11 when _losesManifests && isCalm && world.Manifest is { Pages: [_, ..] pages }:
+                world.Count("damaged page");
+                store.Damage(RemoteKeys.Page(TieringSimulation.LogId, pages[random.Next(pages.Length)].Name));
+                break;
             case 7 when store.Objects.Keys.Where(MayDamage).ToList() is { Count: > 0 } keys && isCalm:
                 world.Count("damage");
                 store.Damage(_losesManifests && random.Chance(0.5) ? keys[^1] : keys[random.Next(keys.Count)]);

@@ -46,7 +46,7 @@ public class TieringSimulationTests(ITestOutputHelper output)
         if (count >= 100)
         {
             Assert.Empty(((string[])["Upload", "Keep", "Delete", "Repair", "Prepare", "Adopt", "cut into the history", "empty disk", "old disk"]).Except(counts.Keys));
-            Assert.Empty(((string[])["CheckPages", "deleted page"]).Except(counts.Keys));
+            Assert.Empty(((string[])["CheckPages", "deleted page", "damaged page"]).Except(counts.Keys));
         }
     }
 

@@ -7,6 +7,7 @@ using Loadtests.Bench;
 using Loadtests.Costs;
 using Loadtests.Distance;
 using Loadtests.Gateway;
+using Loadtests.Production;
 using Loadtests.Protocols;
 using Loadtests.Quotas;
 using Loadtests.Registry;
@@ -15,6 +16,10 @@ using Loadtests.Tenants;
 
 const string Usage = """
     Loadtests load SCENARIO [options]   what `fed load` runs: users' scenarios at a fixed rate, compared with what is promised
+
+    Loadtests production [options]   three machines as `fed init` writes them, beside Apache Kafka and with the aims, as one table
+      --loads latency,produce,fetch,wide (all)  --program FED (this tree's build)  --kafka yes|no  --peers FOLDER (../shared/peers)
+      --rounds N (3)  --seconds S (5)  --warmup S (30)  --port-offset N (1600)
 
     Loadtests costs [options]   what gateway, brokers, mirror and registry cost, beside Apache Kafka and with the aims, as one table
       --rows produce,fetch,tls,connections,brokers,partitions,up,registry (all)  --kafka yes|no  --peers FOLDER (../shared/peers)
@@ -53,6 +58,8 @@ try
     {
         case ["bench", .. var rest]:
             return await BenchCommand.RunAsync(BenchOptions.Parse(rest)).ConfigureAwait(false);
+        case ["production", .. var rest]:
+            return await new ProductionCommand(ProductionOptions.Parse(rest)).RunAsync().ConfigureAwait(false);
         case ["costs", .. var rest]:
             return await CostsCommand.RunAsync(CostsOptions.Parse(rest)).ConfigureAwait(false);
         case ["distance", .. var rest]:

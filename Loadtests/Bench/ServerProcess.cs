@@ -23,12 +23,14 @@ internal sealed class ServerProcess(IReadOnlyList<string> ready) : IAsyncDisposa
     /// <summary>The process that was started last.</summary>
     public int Pid => _process!.Id;
 
+    public bool HasEnded => _process!.HasExited;
+
     /// <summary>Starts a program of this tree. Returns how long it took until it was ready. Throws <see cref="LoadException"/> with its last lines if it does not get ready.</summary>
     public async Task<TimeSpan> StartAsync(string program, params string[] arguments)
     {
         var assembly = BuiltPrograms.Find(program);
         var since = Stopwatch.GetTimestamp();
-        var process = Launch([assembly, .. arguments]);
+        var process = Launch(CommandOf([assembly, .. arguments]));
         foreach (var url in ready)
         {
             while (!await IsReadyAsync(url).ConfigureAwait(false))
@@ -90,13 +92,13 @@ internal sealed class ServerProcess(IReadOnlyList<string> ready) : IAsyncDisposa
         }
     }
 
-    private Process Launch(string[] arguments)
+    /// <summary>Starts any program, and does not wait until it is ready.</summary>
+    public Process Launch(ProcessStartInfo start)
     {
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _process?.Dispose();
-            var start = CommandOf(arguments);
             (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
 
             // The runtime's diagnostic sockets stay behind when a process is killed.

@@ -37,14 +37,7 @@ internal sealed class ApacheKafka(string peers, int brokers) : IAsyncDisposable
     {
         // Deleted topics would otherwise stay on the disk for a minute.
         string[] settings = ["log.segment.delete.delay.ms=0", .. certificates is null ? [] : TlsSettings(certificates)];
-        var start = new ProcessStartInfo(
-            Path.GetFullPath(Path.Combine(peers, "kafka", "bin", "cluster")),
-            ["up", _folder, "--brokers", $"{brokers}", "--port", $"{_port}", .. settings.SelectMany(static setting => (string[])["--set", setting])]);
-
-        // These could switch off Java's optimizing compiler.
-        start.Environment.Remove("KAFKA_OPTS");
-        start.Environment.Remove("KAFKA_HEAP_OPTS");
-        await _script.Add(() => new Command(Name, start)).EndAsync(StartLimit).ConfigureAwait(false);
+        await RunScriptAsync(settings).ConfigureAwait(false);
         if (certificates is not null)
         {
             using var admin = new AdminClientBuilder(Open.Listener.Clients).Build();
@@ -53,6 +46,27 @@ internal sealed class ApacheKafka(string peers, int brokers) : IAsyncDisposable
             await admin.AlterUserScramCredentialsAsync([credential]).ConfigureAwait(false);
             Tls = new($"{Name}, TLS", new Listener($"127.0.0.1:{_port + 2}", User, Password, Path.Combine(certificates, "authority.pem")), IsKafka: true);
         }
+    }
+
+    /// <summary>Starts brokers that need TLS and SASL/PLAIN from clients and from each other. Returns where clients connect.</summary>
+    public async Task<Place> StartEncryptedAsync(string certificates, string[] settings)
+    {
+        // The script calls the brokers' listener PLAINTEXT.
+        var authority = Path.Combine(certificates, "authority.pem");
+        await RunScriptAsync(
+        [
+            .. settings,
+            .. KeySettings(certificates),
+            "ssl.truststore.type=PEM",
+            $"ssl.truststore.location={authority}",
+            "listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT",
+            "inter.broker.listener.name=PLAINTEXT",
+            "sasl.enabled.mechanisms=PLAIN",
+            "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
+                $"username=\"{User}\" password=\"{Password}\" user_{User}=\"{Password}\";",
+        ]).ConfigureAwait(false);
+        return Open with { Listener = new(Open.Listener.Clients.BootstrapServers, User, Password, authority) };
     }
 
     public async ValueTask DisposeAsync()
@@ -82,18 +96,36 @@ internal sealed class ApacheKafka(string peers, int brokers) : IAsyncDisposable
         }
     }
 
-    private string[] TlsSettings(string certificates)
+    private async Task RunScriptAsync(string[] settings)
+    {
+        var sets = settings.SelectMany(static setting => (string[])["--set", setting]);
+        var start = new ProcessStartInfo(
+            Path.GetFullPath(Path.Combine(peers, "kafka", "bin", "cluster")),
+            ["up", _folder, "--brokers", $"{brokers}", "--port", $"{_port}", .. sets]);
+
+        // These could switch off Java's optimizing compiler.
+        start.Environment.Remove("KAFKA_OPTS");
+        start.Environment.Remove("KAFKA_HEAP_OPTS");
+        await _script.Add(() => new Command(Name, start)).EndAsync(StartLimit).ConfigureAwait(false);
+    }
+
+    private string[] KeySettings(string certificates)
     {
         var keys = Path.Combine(_folder, "keys.pem");
-        File.WriteAllLines(keys, [File.ReadAllText(Path.Combine(certificates, "key.pem")), File.ReadAllText(Path.Combine(certificates, "certificate.pem"))]);
+        string[] parts = ["key.pem", "certificate.pem"];
+        File.WriteAllLines(keys, parts.Select(part => File.ReadAllText(Path.Combine(certificates, part))));
+        return ["ssl.keystore.type=PEM", $"ssl.keystore.location={keys}"];
+    }
+
+    private string[] TlsSettings(string certificates)
+    {
         var listeners = $"PLAINTEXT://127.0.0.1:{_port},SASL_SSL://127.0.0.1:{_port + 2}";
         return
         [
             $"listeners={listeners},CONTROLLER://127.0.0.1:{_port + 1}",
             $"advertised.listeners={listeners}",
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
-            "ssl.keystore.type=PEM",
-            $"ssl.keystore.location={keys}",
+            .. KeySettings(certificates),
             "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
             $"listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_{User}=\"{Password}\";",
             "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",

@@ -17,6 +17,9 @@ internal sealed class Kload(string peers, Started started)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
+    /// <summary>Whether single requests may fail.</summary>
+    public bool AllowsErrors { get; init; }
+
     /// <summary>Runs a command, and returns its figures. With a credential, it signs in with SASL/PLAIN. Throws <see cref="LoadException"/>, also if requests have failed.</summary>
     /// <param name="options">Further options, with blanks between them.</param>
     public async Task<Func<string, double>> RunAsync(string command, Place place, double warmUp, double seconds, FormattableString options)
@@ -40,7 +43,7 @@ internal sealed class Kload(string peers, Started started)
         var output = await started.Add(() => new Command(name, new(program, arguments))).EndAsync(TimeSpan.FromSeconds(warmUp + seconds) + Patience).ConfigureAwait(false);
         using var document = JsonDocument.Parse(output);
         var figures = document.RootElement.Clone();
-        return figures.TryGetProperty("error_kinds", out var errors) && command != "many"
+        return figures.TryGetProperty("error_kinds", out var errors) && command != "many" && !AllowsErrors
             ? throw new LoadException($"{name} had errors: {JsonSerializer.Serialize(errors)}")
             : figure => figures.TryGetProperty(figure, out var value) ? value.GetDouble() : throw new LoadException($"{name} has no figure {figure}");
     }

@@ -1,4 +1,5 @@
 using Loadtests.Costs;
+using Loadtests.Production;
 
 namespace Tests.Unit.Load;
 
@@ -25,6 +26,21 @@ public sealed class CostTableTests
         Assert.True(table.HasGap);
         Assert.Contains("| produce | **not measured**", table.ToString(), StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void Many_partitions_have_an_aim_of_their_own_for_latency_and_that_of_few_partitions_for_cpu()
+    {
+        var table = new CostTable();
+        ProductionLoad.Wide.FiguresOf([static _ => 8], "6 partitions", [static _ => 4]).ToList().ForEach(table.Add);
+        Assert.Contains("p99 | 8 ms |  |  | ≤ 10 ms | yes |", table.ToString(), StringComparison.Ordinal);
+        Assert.Contains("CPU | 8 % | 6 partitions: 4 % | 2.00 | ≤ 1 | **no** |", table.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--loads", "wider")]
+    [InlineData("--program", "no-such-fed")]
+    public void An_unknown_load_or_program_is_refused(string option, string value) => Assert.Contains(
+        value, Assert.Throws<ArgumentException>(() => ProductionOptions.Parse([option, value])).Message, StringComparison.Ordinal);
 
     [Fact]
     public void An_unknown_row_is_refused()

@@ -36,7 +36,7 @@ internal sealed partial class FetchOperation
         if (_state == State.Waiting)
         {
             _state = State.Woken;
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            ExecuteSoon();
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed partial class FetchOperation
             _closed = _context.Closed.UnsafeRegister(static operation => ((FetchOperation)operation!).EndWait(), this);
         }
 
-        // Otherwise a partition had new records already, and a pool thread sends the response.
+        // Otherwise a partition had new records already, and a later turn sends the response.
     }
 
     private void EndWait()
@@ -140,7 +140,7 @@ internal sealed partial class FetchOperation
     }
 
     /// <summary>
-    /// Ends the wait and builds the response before it returns, because a later request is about to change the session. A pool thread then sends the
+    /// Ends the wait and builds the response before it returns, because a later request is about to change the session. A later turn then sends the
     /// response.
     /// </summary>
     private void FinishHere()

@@ -9,7 +9,7 @@ namespace Broker.Node.Fetching;
 
 /// <summary>
 /// One fetch request. Finds or opens its session, and waits until there are enough records for a response, or until the time limit. A thread
-/// that appends records only counts them here (<see cref="OnReadable"/>); a pool thread reads them and sends the response. The objects are
+/// that appends records only counts them here (<see cref="OnReadable"/>); its event loop reads them and sends the response. The objects are
 /// pooled, and a wait needs no thread.
 /// </summary>
 internal sealed partial class FetchOperation(FetchServices services, RequestPool<FetchOperation> pool) : AnswerSource
@@ -38,7 +38,7 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
         Preparing,
         Waiting,
 
-        /// <summary>The wait has ended. A pool thread will send the response.</summary>
+        /// <summary>The wait has ended. The event loop will send the response.</summary>
         Woken,
 
         /// <summary>Some partitions have been read, and the next one waits for the disk.</summary>

@@ -118,7 +118,7 @@ internal sealed class ProduceOperation(
 
         if (ended > 0 && Interlocked.Add(ref _commitsLeft, -ended) == 0 && TryDecide())
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            ExecuteSoon();
         }
 
         Release();
@@ -145,7 +145,7 @@ internal sealed class ProduceOperation(
     {
         if (TryDecide())
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            ExecuteSoon();
         }
     }
 

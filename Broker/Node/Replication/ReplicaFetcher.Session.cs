@@ -154,6 +154,7 @@ internal sealed partial class ReplicaFetcher
             throw new IOException($"the fetch session ended: {(ErrorCode)response.ErrorCode}");
         }
 
+        await LeaveLoopIf(!IsQuickToStore(response));
         var synced = new SyncCount();
         foreach (var topic in response.Responses)
         {
@@ -167,8 +168,7 @@ internal sealed partial class ReplicaFetcher
             }
         }
 
-        synced.Remove();
-        await synced.Completed.ConfigureAwait(false);
+        await synced.WaitAsync().ConfigureAwait(false);
         _sessionId = response.SessionId;
         if (_sessionId == 0)
         {

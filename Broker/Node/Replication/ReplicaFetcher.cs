@@ -193,7 +193,8 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         var endPoint = _settings.FindBroker(_source) ?? throw new IOException($"broker {_source} has no address");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         limit.CancelAfter(_settings.AnswerWithin);
-        return await FrameClient.ConnectAsync(endPoint.Host, endPoint.Port, $"broker-{_settings.NodeId}-fetcher", limit.Token).ConfigureAwait(false);
+        var options = new FrameClientOptions { ClientId = $"broker-{_settings.NodeId}-fetcher", InlineContinuations = true };
+        return await FrameClient.ConnectAsync(endPoint.Host, endPoint.Port, options, limit.Token).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -217,6 +218,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
             if (_followed.Values.Any(static followed => !followed.IsPaused))
             {
                 Enter(Step.PreparesRequest);
+                await LeaveLoopIf(!IsQuickToAsk());
                 pending.Enqueue((++_requests, client.CallAsync<FetchRequest, FetchResponse>(NextRequest(), Version, end.Token).AsTask()));
             }
             else if (pending.Count == 0)

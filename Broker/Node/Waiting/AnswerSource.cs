@@ -12,9 +12,10 @@ public abstract class AnswerSource : WheelTimer, IThreadPoolWorkItem, IValueTask
 {
     private ManualResetValueTaskSourceCore<Answer> _core;
     private TimingWheel? _wheel;
+    private LoopReturn? _return;
     private int _holds;
 
-    /// <summary>Completes the request. Runs on a pool thread, so that it does not delay the thread that triggered it, for example one that syncs logs.</summary>
+    /// <summary>Completes the request. See <see cref="ExecuteSoon"/>.</summary>
     public abstract void Execute();
 
     Answer IValueTaskSource<Answer>.GetResult(short token)
@@ -47,7 +48,14 @@ public abstract class AnswerSource : WheelTimer, IThreadPoolWorkItem, IValueTask
     protected abstract void Recycle();
 
     /// <summary>Begins a request. The transport, which awaits the response, counts as the first caller.</summary>
-    protected void Begin() => _holds = 1;
+    protected void Begin()
+    {
+        _holds = 1;
+        (_return ??= new(this)).Capture();
+    }
+
+    /// <summary>Has the request's event loop call <see cref="Execute"/>. So the caller, which may sync logs, is not delayed.</summary>
+    private protected void ExecuteSoon() => _return!.Post();
 
     /// <summary>Adds a caller that may call this object later.</summary>
     protected void Hold() => Interlocked.Increment(ref _holds);

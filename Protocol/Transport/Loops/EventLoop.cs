@@ -121,6 +121,9 @@ internal sealed class EventLoop
 
     public bool Post(Action action, string tenant = LoopTenants.Own) => Post(new LoopAction(action, tenant));
 
+    /// <summary>Puts work behind its tenant's other work, so it may still run in this round. The loop's thread only.</summary>
+    public void RunLater(LoopWork work) => _queue.Add(work.Tenant, work);
+
     /// <summary>Gives the connection a turn behind its tenant's other work: many answers then leave in one call. The loop's thread only.</summary>
     public void TurnLater(FrameConnection connection)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Threading.Channels;
 using Broker.Core.Metadata;
@@ -184,6 +185,21 @@ public sealed class ReplicaFetcherTests : IAsyncDisposable
         Assert.Equal(0, sessions[^1]);
     }
 
+    [Fact]
+    public async Task No_event_loop_waits_for_the_syncs_of_a_new_log_or_a_truncation()
+    {
+        var onLoop = new ConcurrentBag<bool>();
+        _disk.OnSync = _ => onLoop.Add(EventLoops.IsLoopThread);
+        _fetcher.Add(_topic.Find(0)!);
+        (await NextAsync()).Answer(0, ErrorCode.None, PartitionWorld.Batch(leaderEpoch: 0));
+        var second = await NextAsync();
+        Assert.NotEqual(0, _topic.Find(0)!.LogEndOffset);
+        second.Answer(new() { DivergingEpoch = new() { Epoch = 0, EndOffset = 0 } });
+        await NextAsync();
+        Assert.Equal(0, _topic.Find(0)!.LogEndOffset);
+        Assert.Equal([false], onLoop.Distinct());
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _fetcher.DisposeAsync();
@@ -221,12 +237,15 @@ public sealed class ReplicaFetcherTests : IAsyncDisposable
             $"fetch {string.Join(' ', request.Topics.SelectMany(topic => topic.Partitions).Select(partition => partition.Partition))}, " +
             $"forget {string.Join(' ', request.ForgottenTopicsData.SelectMany(topic => topic.Partitions))}";
 
-        public void Answer(int partition, ErrorCode error, byte[]? records = null)
+        public void Answer(int partition, ErrorCode error, byte[]? records = null) =>
+            Answer(new() { PartitionIndex = partition, ErrorCode = (short)error, Records = new(records ?? []) });
+
+        public void Answer(FetchResponse.FetchableTopicResponse.PartitionData answer)
         {
             var response = new FetchResponse
             {
                 SessionId = 7,
-                Responses = [new() { TopicId = PartitionWorld.TopicId, Partitions = [new() { PartitionIndex = partition, ErrorCode = (short)error, Records = new(records ?? []) }] }],
+                Responses = [new() { TopicId = PartitionWorld.TopicId, Partitions = [answer] }],
             };
             var writer = new FrameWriter();
             writer.BeginFrame();

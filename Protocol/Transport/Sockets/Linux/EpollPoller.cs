@@ -17,6 +17,7 @@ internal sealed unsafe class EpollPoller : Poller
     private const uint EPOLLERR = 0x008;
     private const uint EPOLLHUP = 0x010;
     private const uint EPOLLONESHOT = 1u << 30;
+    private const uint EPOLLET = 1u << 31;
     private const ulong WakeMark = ulong.MaxValue;
 
     // struct epoll_event is packed on x86-64 only.
@@ -35,7 +36,9 @@ internal sealed unsafe class EpollPoller : Poller
         _epoll = Check(Libc.EpollCreate(Libc.CloseOnExec), "epoll_create1");
         _wake = Check(Libc.EventFd(0, Libc.CloseOnExec | Libc.NonBlocking), "eventfd");
         _events = (byte*)NativeMemory.AllocZeroed((nuint)(MaxReports * EventBytes));
-        Control(EPOLL_CTL_ADD, _wake, EPOLLIN, WakeMark);
+
+        // Edge-triggered: each write is reported, so the counter of 64 bits never has to be read.
+        Control(EPOLL_CTL_ADD, _wake, EPOLLIN | EPOLLET, WakeMark);
     }
 
     protected override void Insert(PollSource source, Interest interest)
@@ -95,8 +98,6 @@ internal sealed unsafe class EpollPoller : Poller
             var mark = Unsafe.ReadUnaligned<ulong>(at + DataAt);
             if (mark == WakeMark)
             {
-                ulong told;
-                _ = Libc.Read(_wake, (byte*)&told, sizeof(ulong));
                 continue;
             }
 

@@ -36,6 +36,9 @@ internal sealed class TlsPipe(StreamSocket socket) : Stream, IValueTaskSource<in
     /// <summary>Whether some written bytes have not been sent.</summary>
     public bool HasOutput => _outputAt < _outputEnd;
 
+    /// <summary>Whether the last <see cref="Receive"/> took all bytes that the kernel had.</summary>
+    public bool WasDrained { get; private set; }
+
     public override bool CanRead => true;
     public override bool CanSeek => false;
     public override bool CanWrite => true;
@@ -50,6 +53,7 @@ internal sealed class TlsPipe(StreamSocket socket) : Stream, IValueTaskSource<in
     {
         _input ??= ArrayPool<byte>.Shared.Rent(ReceiveBytes);
         var received = socket.Receive(_input, default);
+        WasDrained = received < _input.Length;
         _inputAt = 0;
         _inputEnd = Math.Max(0, received);
         _hasEnded |= received == 0;

@@ -176,6 +176,11 @@ internal sealed class TlsSocket : StreamSocket
 
                 total += read;
             }
+            else if (total > 0 && _pipe.WasDrained)
+            {
+                // Another call to the kernel would most likely find nothing. The poller reports what has arrived since.
+                break;
+            }
             else if (Fill() is var received and < 0)
             {
                 return total > 0 ? total : received;

@@ -1,12 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.Security;
-using System.Net.Sockets;
-using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
-using Protocol.Transport;
-using Protocol.Wire.Codec;
-using Protocol.Wire.Messages;
 
 namespace Federation.Gateway.Peers;
 
@@ -40,6 +34,7 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
     private readonly Dictionary<Uri, int> _unanswered = [];
     private readonly Lock _gate = new();
     private volatile ServingGateways _serving = ServingGateways.Alone;
+    private List<PeerProbe> _probes = [];
     private Task _loop = Task.CompletedTask;
 
     public TimeSpan AnswerLimit { get; init; } = TimeSpan.FromSeconds(1);
@@ -69,6 +64,7 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _loop.ConfigureAwait(false);
+        KeepProbes([]);
         _stopping.Dispose();
     }
 
@@ -76,14 +72,14 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
     {
         while (!_stopping.IsCancellationRequested)
         {
-            List<Stream> connections = [];
             try
             {
                 var asked = peers();
-                var answers = await Task.WhenAll(asked.Select(AskAsync)).ConfigureAwait(false);
-                connections.AddRange(answers.Select(static answer => answer.Connection).OfType<Stream>());
-                Publish([.. asked.Where((peer, i) => IsServing(peer, answers[i].Serves))]);
-                await UntilNextAsync(connections).ConfigureAwait(false);
+                KeepProbes(asked);
+                var answers = await Task.WhenAll(_probes.Select(AskAsync)).ConfigureAwait(false);
+                _stopping.Token.ThrowIfCancellationRequested();
+                Publish([.. asked.Where((peer, i) => IsServing(peer, answers[i]))]);
+                await UntilNextAsync().ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
             {
@@ -92,14 +88,8 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
             catch (Exception e)
             {
                 options.Logger.LogError(e, "checking the other gateways of the region failed; the next check tries again");
+                KeepProbes([]);
                 await Task.Delay(Interval, options.Clock.Provider, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            finally
-            {
-                foreach (var connection in connections)
-                {
-                    await connection.DisposeAsync().ConfigureAwait(false);
-                }
             }
         }
     }
@@ -137,69 +127,37 @@ internal sealed class PeerWatch(GatewayOptions options) : IAsyncDisposable
         return _unanswered[peer.Check] < MaxUnanswered && _serving.Peers.Any(known => known.Check == peer.Check);
     }
 
-    /// <summary>Asks a gateway whether it serves clients. The connection stays open, because its end is the first sign of a killed process.</summary>
-    private async Task<(bool? Serves, Stream? Connection)> AskAsync(GatewayPeer peer)
+    /// <summary>Gives each gateway a probe, in their order, and closes all other probes.</summary>
+    private void KeepProbes(IReadOnlyList<GatewayPeer> peers)
+    {
+        var unused = _probes;
+        _probes = [];
+        foreach (var peer in peers)
+        {
+            _probes.Add(unused.Find(probe => probe.Check == peer.Check) ?? new(peer.Check));
+            unused.Remove(_probes[^1]);
+        }
+
+        unused.ForEach(static probe => probe.Dispose());
+    }
+
+    private async Task<bool?> AskAsync(PeerProbe probe)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         limit.CancelAfter(AnswerLimit);
-        Stream? stream = null;
-        try
-        {
-            stream = new NetworkStream(await HostNames.ConnectAsync(peer.Check.IdnHost, peer.Check.Port, limit.Token).ConfigureAwait(false), ownsSocket: true);
-            if (peer.Check.Scheme == GatewayPeer.Tls)
-            {
-                var tls = new SslStream(stream);
-                stream = tls;
-
-                // The request contains nothing secret, so this gateway accepts any certificate.
-                var accept = new SslClientAuthenticationOptions { TargetHost = peer.Check.IdnHost, RemoteCertificateValidationCallback = static (_, _, _, _) => true };
-                await tls.AuthenticateAsClientAsync(accept, limit.Token).ConfigureAwait(false);
-            }
-
-            if (peer.Check.Scheme != GatewayPeer.Closed)
-            {
-                await new FrameStream(stream, ClientId).CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), 0, limit.Token).ConfigureAwait(false);
-            }
-
-            return (true, stream);
-        }
-        catch (Exception e) when (e is SocketException or IOException or AuthenticationException or WireFormatException or OperationCanceledException)
-        {
-            if (stream is not null)
-            {
-                await stream.DisposeAsync().ConfigureAwait(false);
-            }
-
-            _stopping.Token.ThrowIfCancellationRequested();
-            return (e is OperationCanceledException ? (bool?)null : false, null);
-        }
+        return await probe.AskAsync(limit.Token).ConfigureAwait(false);
     }
 
     /// <summary>Returns when it is time for the next requests, or earlier when a connection has ended.</summary>
-    private async Task UntilNextAsync(List<Stream> connections)
+    private async Task UntilNextAsync()
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        var ends = connections.Select(connection => EndOfAsync(connection, enough.Token));
+        var ends = _probes.FindAll(static probe => probe.IsConnected).ConvertAll(probe => probe.UntilEndAsync(enough.Token));
         await Task.WhenAny([.. ends, Task.Delay(Interval, options.Clock.Provider, enough.Token)]).ConfigureAwait(false);
         await enough.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(ends).ConfigureAwait(false);
 
         // A gateway that closes each connection must not be asked without a pause.
         await Task.Delay(ShortestInterval, options.Clock.Provider, _stopping.Token).ConfigureAwait(false);
-    }
-
-    private static async Task EndOfAsync(Stream connection, CancellationToken enough)
-    {
-        try
-        {
-            var buffer = new byte[1];
-            while (await connection.ReadAsync(buffer, enough).ConfigureAwait(false) > 0)
-            {
-                // Nothing was asked, so nothing should arrive.
-            }
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
-        {
-            // Either the connection has ended, or it is not needed any more.
-        }
     }
 }

@@ -22,8 +22,8 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
     /// <summary>Whether this replica does not follow, because the leader lacks some of its committed records. It may have their only copy.</summary>
     public bool HasDiverged => Replication.Role == ReplicaRole.Follower && _divergedInEpoch == Replication.AssignedEpoch;
 
-    /// <summary>Whether the next fetch and its append need not open, create or sync the log.</summary>
-    public bool IsSteady => Log.Current is { SizeBytes: > 0 } && !HasUnsyncedEnd;
+    /// <summary>Whether the next fetch and its append need not open, create, read or sync the log.</summary>
+    public bool IsSteady => Log.Current is { SizeBytes: > 0, Active.Index.IsLoaded: true } && !HasUnsyncedEnd;
 
     private bool HasUnsyncedEnd
     {

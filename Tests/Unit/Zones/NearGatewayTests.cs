@@ -24,7 +24,9 @@ public sealed class NearGatewayTests
     {
         await using var cluster = new BrokerCluster(2, replicas: 2) { IsRackAware = true };
         await cluster.StartAsync(1, 2);
-        var topic = Ledgers.Topic("demo.t", 1, ("min.insync.replicas", "2")) with { ReplicationFactor = 2 };
+
+        // The producer's timestamps are from 1970.
+        var topic = Ledgers.Topic("demo.t", 1, ("min.insync.replicas", "2"), ("retention.ms", "-1")) with { ReplicationFactor = 2 };
         await cluster.Nodes[1].Metadata.ExecuteAsync(new ClusterCommand.CreateTopics([topic], false, 7));
         await using var producer = new ClusterProducer(cluster.Controllers.Select(static one => one.Port), "demo.t", producerId: 5);
         await producer.SendAsync(TimeSpan.FromSeconds(30));

@@ -311,6 +311,9 @@ public static partial class Limits
     /// </summary>
     public const int MaxRestingPartitionsPerFetch = 16;
 
+    /// <summary>A file of a broker's journal, which a start reads into memory. The broker adds no records after half of this.</summary>
+    public const int MaxJournalFileBytes = 128 * 1024 * 1024;
+
     /// <summary>Batches per producer and partition that are remembered to recognise a retry (KIP-98: five requests may be in flight).</summary>
     public const int RememberedBatchesPerProducer = 5;
 

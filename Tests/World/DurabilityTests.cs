@@ -15,7 +15,7 @@ namespace Tests.World;
 public sealed class DurabilityTests(ITestOutputHelper output)
 {
     private const string Topic = "durable";
-    private const int Partitions = 3;
+    private const int Partitions = 30;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
 
     [Fact]

@@ -28,6 +28,7 @@ public sealed partial class Partition : IFlushable
         Mirror = new(this);
         Rpo = new(this);
         Flusher = new(this);
+        Journaling = new(this);
         Checkpoints = new(this);
         Reader = new(this);
         Offsets = new(this);
@@ -113,6 +114,8 @@ public sealed partial class Partition : IFlushable
     internal PartitionRpo Rpo { get; }
 
     internal PartitionFlusher Flusher { get; }
+
+    internal PartitionJournaling Journaling { get; }
 
     internal PartitionCheckpoints Checkpoints { get; }
 

@@ -155,6 +155,7 @@ internal sealed class PartitionCleaning(Partition partition) : PartitionPart(par
                 throw new IOException($"retention has deleted segments of {Name} while they were cleaned");
             }
 
+            Partition.Journaling.CancelEntries(log);
             swap.Commit();
             try
             {

@@ -150,7 +150,7 @@ internal sealed class PartitionCommits(Partition partition) : PartitionPart(part
     {
         if (after.MustEnqueue)
         {
-            Services.Flushes.Enqueue(Partition);
+            Partition.Flusher.Enqueue();
         }
 
         after.Waiter?.OnCommitted(after.Tag, ErrorCode.None);

@@ -70,6 +70,7 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
         try
         {
             offset = remote?.Offset ?? Math.Min(offset, log.EndAt(offset, Topic.Settings.IndexIntervalBytes).Offset);
+            Partition.Journaling.CancelEntries(log);
             if (Topic.Mirror is not null)
             {
                 Partition.Mirror.NoteRemovedEpochs(log, offset);
@@ -126,6 +127,13 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
     /// <param name="remote">What the object store has before the offset, after <see cref="PartitionHistory.PrepareToContinue"/>. Null: the log starts at the offset.</param>
     public void Restart(SegmentedLog log, long offset, RemoteBase? remote = null)
     {
+        // A later offset gives the next segments new names, so that case needs no space in the journal.
+        Partition.Journaling.SyncJournaled(log.Segments);
+        if (offset < log.NextOffset)
+        {
+            Partition.Journaling.CancelEntries(log);
+        }
+
         if (remote is null)
         {
             Log.Restart(log, offset);

@@ -47,7 +47,7 @@ internal sealed class PartitionFlusher(Partition partition) : PartitionPart(part
     }
 
     /// <summary>
-    /// Notes that there are new bytes to sync. If it returns true, the caller must put the log in the flush queue, after it has released
+    /// Notes that there are new bytes to sync. If it returns true, the caller must call <see cref="Enqueue"/>, after it has released
     /// the lock. The caller holds the lock.
     /// </summary>
     public bool WantFlush()
@@ -63,6 +63,34 @@ internal sealed class PartitionFlusher(Partition partition) : PartitionPart(part
             default:
                 return false;
         }
+    }
+
+    /// <summary>Lets another thread commit the new bytes: through the journal if they are few, or else by a sync of the log.</summary>
+    public void Enqueue()
+    {
+        if (Partition.Journaling.IsSuitable)
+        {
+            Services.Journal.Queue.Enqueue(Partition.Journaling);
+        }
+        else
+        {
+            Services.Flushes.Enqueue(Partition);
+        }
+    }
+
+    /// <summary>Returns the end that a sync will cover. Later appends need another one. The caller holds both locks.</summary>
+    public LogEnd BeginFlush(SegmentedLog log)
+    {
+        _flushState = FlushState.Running;
+        return log.End();
+    }
+
+    /// <summary>Commits up to an end that is durable. The caller holds both locks, and must complete the result without them.</summary>
+    public Flushed EndFlush(LogEnd end)
+    {
+        var again = _flushState == FlushState.RunningAndDirty;
+        _flushState = again ? FlushState.Queued : FlushState.Clean;
+        return new Flushed { MustEnqueue = again, Settled = Commits.Synced(end) };
     }
 
     /// <summary>Notes that the disk refused to write. The caller holds the lock.</summary>
@@ -93,14 +121,18 @@ internal sealed class PartitionFlusher(Partition partition) : PartitionPart(part
         {
             lock (Log.Gate)
             {
+                if (Log.IsDeleted)
+                {
+                    Services.Journal.Contents.Release(Partition.Journaling);
+                }
+
                 if (!Log.IsUsable)
                 {
                     _flushState = FlushState.Clean;
                     return new Flushed { IsOver = true };
                 }
 
-                _flushState = FlushState.Running;
-                end = log.End();
+                end = BeginFlush(log);
                 unsynced = HoldUnsynced(log);
             }
 
@@ -141,9 +173,8 @@ internal sealed class PartitionFlusher(Partition partition) : PartitionPart(part
                 }
             }
 
-            var again = _flushState == FlushState.RunningAndDirty;
-            _flushState = again ? FlushState.Queued : FlushState.Clean;
-            return new Flushed { MustEnqueue = again, Settled = Commits.Synced(end) };
+            Services.Journal.Contents.Release(Partition.Journaling);
+            return EndFlush(end);
         }
     }
 
@@ -160,7 +191,7 @@ internal sealed class PartitionFlusher(Partition partition) : PartitionPart(part
     {
         if (flushed.MustEnqueue)
         {
-            Services.Flushes.Enqueue(Partition);
+            Enqueue();
         }
 
         Commits.Complete(flushed.Settled);

@@ -175,6 +175,7 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
             var count = Array.FindIndex(log.Segments, segment => segment.BaseOffset == localStart);
             if (count > 0)
             {
+                Partition.Journaling.SyncJournaled(log.Segments.AsSpan(0, count));
                 StoreProducersAt(log, localStart);
             }
 

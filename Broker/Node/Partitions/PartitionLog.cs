@@ -1,5 +1,6 @@
 using Broker.Core.Append;
 using Broker.Core.Metadata;
+using Broker.Node.Journaling;
 using Broker.Node.Storage;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -26,6 +27,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     private volatile bool _isDeleted;
     private volatile Exception? _failure;
     private ProducerSnapshots? _snapshots;
+    private string? _folderName;
     private long _logStartOffset;
     private long _logEndOffset;
 
@@ -46,6 +48,8 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
 
     /// <summary>The segments; null until the log is open. Set it last: threads without the lock that see it then also see the rest of the partition's state.</summary>
     public SegmentedLog? Current { get => _log; set => _log = value; }
+
+    public LogKey JournalKey => new(topic.Id, _folderName ??= LogNames.Folder(name.Topic, index));
 
     public bool IsDeleted { get => _isDeleted; set => _isDeleted = value; }
 
@@ -430,8 +434,12 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
         {
             if (!directory.Claim(name, topic.Id))
             {
-                return new OpenedLog(
-                    new SegmentedLog(services.Storage, services.OpenFiles, folder, topic.Id, services.WallMs), 0, null, -1, EpochsChanged: false);
+                var empty = new SegmentedLog(services.Storage, services.OpenFiles, folder, topic.Id, services.WallMs)
+                {
+                    // If the replica was moved away and back, the journal may have entries of the deleted log.
+                    BeforeCreation = () => services.Journal.Cancel(JournalKey),
+                };
+                return new OpenedLog(empty, 0, null, -1, EpochsChanged: false);
             }
 
             var opened = services.Opening.Open(

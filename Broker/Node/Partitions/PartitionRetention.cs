@@ -147,6 +147,7 @@ internal sealed class PartitionRetention(Partition partition) : PartitionPart(pa
                 return false;
             }
 
+            Partition.Journaling.SyncJournaled(log.Segments.AsSpan(0, count));
             Log.DeleteOldest(log, count, settings, nowMs);
             return true;
         }

@@ -1,3 +1,4 @@
+using Broker.Node.Journaling;
 using Broker.Node.Storage;
 
 namespace Broker.Node.Partitions;
@@ -11,6 +12,9 @@ internal sealed record PartitionServices(
 
     /// <summary>The bytes that a restart after a crash would have to check.</summary>
     public RestartDebt Debt { get; } = new(MaxRestartDebtBytes);
+
+    /// <summary>Makes small appends to many logs durable with one sync.</summary>
+    public Journal Journal { get; } = new(Storage, Options, OpenFiles.Capacity);
 
     /// <summary>Whether the disk takes appends.</summary>
     public AppendRefusals Refusals { get; } = new(Options.LogDirectory, Options.Logger);

@@ -35,7 +35,7 @@ public sealed class PartitionTable
             options,
             storage,
             new OpenFiles(options.OpenSegments),
-            new LogDirectory(storage, options.LogDirectory, options.Logger),
+            new LogDirectory(storage, options.LogDirectory, options.Logger, options.FlusherThreads),
             new FlushQueue(options.FlusherThreads),
             Metrics);
         _upkeep = new PartitionUpkeep(this, _services);
@@ -250,6 +250,7 @@ public sealed class PartitionTable
         await _closing.CancelAsync().ConfigureAwait(false);
         await _opening.ConfigureAwait(false);
         _upkeep.Dispose();
+        await Task.Run(_services.Journal.Dispose).ConfigureAwait(false);
         var partitions = Topics.SelectMany(static topic => topic.Replicas).ToArray();
         await Task.Run(() => Parallel.ForEach(partitions, new ParallelOptions { MaxDegreeOfParallelism = Math.Max(1, Options.FlusherThreads) }, Close)).ConfigureAwait(false);
         try
@@ -265,7 +266,7 @@ public sealed class PartitionTable
             _services.Directory.WriteRecoveryPoints();
             _services.Directory.WriteHighWatermarks();
             _services.Directory.Deletions.DeleteDue(long.MaxValue);
-            if (Metrics.FailedLogs == 0)
+            if (Metrics.FailedLogs == 0 && !_services.Journal.HasFiles)
             {
                 _services.Directory.MarkClean();
             }
@@ -281,6 +282,13 @@ public sealed class PartitionTable
 
     /// <summary>Runs one round of upkeep. Normally, a timer does this.</summary>
     internal void RunUpkeep() => _upkeep.Run();
+
+    /// <inheritdoc cref="FlushQueue.RunQueued"/>
+    internal void RunFlushes()
+    {
+        _services.Journal.RunQueued();
+        _services.Flushes.RunQueued();
+    }
 
     private static void Close(Partition partition)
     {

@@ -52,6 +52,9 @@ public sealed record PartitionTableOptions(
     /// <summary>Syncs that may run at once. Measured in docs/decisions/0001-group-commit.md. Simulations set 0 and call <see cref="IFlushable.Flush"/> themselves.</summary>
     internal int FlusherThreads { get; init; } = Kernel.ProcessSize.Small.FlushThreads;
 
+    /// <summary>A file of the journal is full at this size, and a checkpoint begins at half of it. Simulations set a small one.</summary>
+    internal int JournalFileBytes { get; init; } = Kernel.Limits.MaxJournalFileBytes / 2;
+
     /// <summary>Aborted transactions in one file of a partition's index. Simulations set a small number.</summary>
     internal int AbortedPerFile { get; init; } = Kernel.Limits.AbortedTransactionsPerFile;
 }

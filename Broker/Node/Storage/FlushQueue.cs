@@ -7,6 +7,12 @@ internal interface IFlushable
     void Flush();
 }
 
+/// <summary>Other work for a flush thread. It must not throw.</summary>
+internal sealed class FlushAction(Action action) : IFlushable
+{
+    public void Flush() => action();
+}
+
 /// <summary>
 /// Group commit: a few threads sync the logs that have new records. One sync covers all appends to a log until then. A log is in the queue at
 /// most once. It adds itself, and does so again if there were appends during its sync. There are several threads, because simultaneous syncs of
@@ -18,12 +24,35 @@ internal sealed class FlushQueue : IDisposable
     private readonly object _signal = new();
     private readonly Queue<IFlushable> _dirty = new();
     private readonly Thread?[] _threads;
+    private readonly string _name;
     private int _sleeping;
     private int _started;
     private bool _stopping;
 
     /// <param name="threads">How many syncs may run at once.</param>
-    public FlushQueue(int threads) => _threads = new Thread[threads];
+    /// <param name="name">The name of the threads.</param>
+    public FlushQueue(int threads, string name = "flush") => (_threads, _name) = (new Thread[threads], name);
+
+    /// <summary>Syncs logs on threads of their own, so that no acknowledgement waits behind them. Returns when all are done.</summary>
+    public static void FlushAll(int threads, IEnumerable<IFlushable> logs)
+    {
+        using var queue = new FlushQueue(threads);
+        foreach (var log in logs)
+        {
+            queue.Enqueue(log);
+        }
+
+        queue.RunQueued();
+    }
+
+    /// <summary>If there are no threads, as in simulations, runs the work that is queued now on the calling thread.</summary>
+    public void RunQueued()
+    {
+        for (var left = _threads.Length == 0 ? _dirty.Count : 0; left > 0 && _dirty.TryDequeue(out var log); left--)
+        {
+            log.Flush();
+        }
+    }
 
     /// <summary>Adds a log to the queue. Thread-safe.</summary>
     public void Enqueue(IFlushable log)
@@ -67,9 +96,9 @@ internal sealed class FlushQueue : IDisposable
             if (_started < _threads.Length && !_stopping)
             {
                 // A background thread does not keep the process alive. If the process ends without closing the logs, the next start treats it as a crash.
-                var thread = new Thread(Run) { IsBackground = true, Name = $"flush-{_started}" };
-                _threads[_started] = thread;
+                var thread = new Thread(Run) { IsBackground = true, Name = $"{_name}-{_started}" };
                 thread.Start();
+                _threads[_started] = thread;
                 _started++;
             }
         }

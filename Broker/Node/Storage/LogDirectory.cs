@@ -1,4 +1,5 @@
 using System.Text;
+using Broker.Node.Journaling;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 
@@ -22,8 +23,10 @@ internal sealed class LogDirectory
     private bool _highWatermarksChanged;
     private bool _logStartsChanged;
 
-    /// <summary>Reads the directory, and deletes the file that shows a clean shutdown. Throws <see cref="IOException"/>.</summary>
-    public LogDirectory(IStorage storage, string path, ILogger logger)
+    /// <summary>
+    /// Reads the directory, replays the journal, and deletes the file that shows a clean shutdown. Throws <see cref="IOException"/>.
+    /// </summary>
+    public LogDirectory(IStorage storage, string path, ILogger logger, int syncThreads)
     {
         (_storage, Path, _logger) = (storage, path, logger);
         Deletions = new DelayedDeletions(storage, logger);
@@ -40,6 +43,7 @@ internal sealed class LogDirectory
             }
         }
 
+        new JournalReplay(storage, path, logger).Run(syncThreads);
         _recoveryPoints = OffsetCheckpoint.TryRead(storage.TryReadAll(FileOf(LogNames.RecoveryPoints))) ?? [];
         _logStarts = OffsetCheckpoint.TryRead(storage.TryReadAll(FileOf(LogNames.LogStartOffsets))) ?? [];
         _highWatermarks = OffsetCheckpoint.TryRead(storage.TryReadAll(FileOf(LogNames.HighWatermarks))) ?? [];

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Broker.Node.Storage;
 
-/// <summary>The names of files and folders in a log directory. All but those of <see cref="AbortedFiles"/> and <see cref="RemoteHistory"/> are Kafka's.</summary>
+/// <summary>
+/// The names of files and folders in a log directory. All but those of the journal, <see cref="AbortedFiles"/> and
+/// <see cref="RemoteHistory"/> are Kafka's.
+/// </summary>
 internal static class LogNames
 {
     public const string LogSuffix = ".log";
@@ -13,6 +16,7 @@ internal static class LogNames
     public const string AbortedStartSuffix = ".aborted-start";
     public const string RemoteHistorySuffix = ".remote";
     public const string RemotePageSuffix = ".remote-page";
+    public const string JournalSuffix = ".journal";
     public const string DeletedSuffix = ".deleted";
     public const string TemporarySuffix = ".tmp";
     public const string CleanedSuffix = ".cleaned";

@@ -9,6 +9,8 @@ internal sealed class OpenFiles(int capacity)
     private readonly Lock _lock = new();
     private readonly Queue<LazyFile> _files = new();
 
+    public int Capacity => capacity;
+
     /// <summary>Files that are listed as open.</summary>
     public int Count
     {

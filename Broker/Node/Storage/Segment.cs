@@ -50,6 +50,12 @@ internal sealed class Segment
     /// <summary>How many bytes are known to be on disk. Guarded by the partition's lock.</summary>
     public int SyncedBytes { get; set; }
 
+    /// <summary>The journal has the bytes from <see cref="SyncedBytes"/> up to here. A change needs both locks of the partition.</summary>
+    public int JournaledBytes { get; set; }
+
+    /// <summary>How many bytes survive a power cut.</summary>
+    public int DurableBytes => Math.Max(SyncedBytes, JournaledBytes);
+
     /// <summary>How often bytes after the last batch were removed from the file. Guarded by the partition's lock.</summary>
     public int Trims { get; private set; }
 

@@ -55,6 +55,9 @@ internal sealed class SegmentedLog
 
     public string Folder { get; }
 
+    /// <summary>Called before the folder is created. May throw <see cref="IOException"/>.</summary>
+    public Action? BeforeCreation { get; init; }
+
     /// <summary>All segments, oldest first; never empty.</summary>
     public Segment[] Segments => _segments;
 
@@ -158,6 +161,7 @@ internal sealed class SegmentedLog
             throw new IOException($"{Folder} holds records of another log");
         }
 
+        BeforeCreation?.Invoke();
         _storage.CreateDirectory(Folder);
         using (var metadata = _storage.Open(Path.Combine(Folder, LogNames.PartitionMetadata), create: true))
         {

@@ -7,7 +7,6 @@ using Broker.Node.Cluster;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
 using Broker.Node.Replication;
-using Broker.Node.Storage;
 using Hosting;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -93,6 +92,7 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         {
             NodeId = Id,
             FlusherThreads = 0,
+            JournalFileBytes = 8000,
             ReplicaMaxLag = TimeSpan.FromMilliseconds(world.Times.MaxLagMs),
             OnIsrChange = AskForIsr,
         });
@@ -102,6 +102,7 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         Every(30, FetchAll);
         Every(Math.Min(1_000, world.Times.MaxLagMs / 4), TickReplicas);
         Every(5_000, Partitions.RunUpkeep);
+        Every(1_000, Partitions.RunFlushes);
         if (world.Compaction is { } compaction)
         {
             Every(700, () => Clean(compaction));
@@ -395,7 +396,7 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
             After(world.Random.Next(MaxSyncMs + 1), () =>
             {
                 _flushing.Remove(partition);
-                ((IFlushable)partition).Flush();
+                Partitions.RunFlushes();
             });
         }
     }

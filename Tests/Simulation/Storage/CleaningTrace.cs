@@ -78,7 +78,7 @@ internal sealed class CleaningTrace
                 Append();
             }
 
-            ((IFlushable)_log).Flush();
+            _table.RunFlushes();
             _clock.NowMs += _random.Next(3000);
             if (_random.Chance(0.3))
             {

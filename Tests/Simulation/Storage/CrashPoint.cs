@@ -107,7 +107,9 @@ internal sealed class CrashPoint
         return copy;
     }
 
-    /// <summary>Two versions of a write that ended in the middle: the file is shorter, or it has zeros in place of the missing bytes.</summary>
+    /// <summary>
+    /// Two versions of a write that ended in the middle: the file is shorter, or it is extended with zeros. Bytes that it had before stay.
+    /// </summary>
     private DiskOperation[]? Tear(DiskOperation operation)
     {
         if (operation is not { Action: DiskAction.Write, Bytes: { Length: > 1 } bytes })
@@ -116,9 +118,7 @@ internal sealed class CrashPoint
         }
 
         var kept = bytes[..(1 + (_count * 31 % (bytes.Length - 1)))];
-        var filled = new byte[bytes.Length];
-        kept.CopyTo(filled, 0);
-        return [operation with { Bytes = kept }, operation with { Bytes = filled }];
+        return [operation with { Bytes = kept }, operation with { Bytes = kept, MissingBytes = bytes.Length - kept.Length }];
     }
 
     /// <summary>The operations on one file or folder that were not synced.</summary>

@@ -1,3 +1,5 @@
+using System.Buffers;
+using Broker.Node.Journaling;
 using Broker.Node.Storage;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Records;
@@ -20,6 +22,15 @@ internal enum StorageBug
 
     /// <summary>The broker accepts batches at the end of the log without looking at their checksums.</summary>
     TornBatchesAccepted,
+
+    /// <summary>The broker acknowledges records without syncing the journal.</summary>
+    JournalNotSynced,
+
+    /// <summary>The broker deletes the journal at its start without a replay.</summary>
+    JournalNotReplayed,
+
+    /// <summary>The broker also replays the entries from before a truncation.</summary>
+    CancelledEntriesReplayed,
 }
 
 /// <summary>
@@ -82,7 +93,17 @@ internal sealed class CrashingDisk : IStorage
     public IStorageFile Open(string path, bool create) =>
         new OpenNode(this, create ? Make(path, isFolder: false) : Find(path) ?? throw new FileNotFoundException(path), path);
 
-    public byte[]? TryReadAll(string path) => Find(path)?.Bytes.ToArray();
+    public byte[]? TryReadAll(string path)
+    {
+        var bytes = Find(path)?.Bytes.ToArray();
+        var isJournal = LogNames.TryParse(Path.GetFileName(path), LogNames.JournalSuffix, out var id);
+        return Bug switch
+        {
+            StorageBug.JournalNotReplayed when isJournal => [],
+            StorageBug.CancelledEntriesReplayed when isJournal => WithoutCancellations(bytes, id),
+            _ => bytes,
+        };
+    }
 
     public void ReplaceAll(string path, ReadOnlySpan<byte> content, bool durable)
     {
@@ -142,6 +163,19 @@ internal sealed class CrashingDisk : IStorage
 
     /// <summary>The node and everything below it.</summary>
     private static IEnumerable<DiskNode> All(DiskNode node) => node.Names is null ? [node] : node.Names.Values.ToArray().SelectMany(All).Prepend(node);
+
+    private static byte[] WithoutCancellations(ReadOnlyMemory<byte> journal, long id)
+    {
+        var entries = new ArrayBufferWriter<byte>();
+        foreach (var entry in JournalFormat.Read(journal, id).Where(static entry => !entry.Bytes.IsEmpty))
+        {
+            JournalFormat.WriteEntry(entries, entry);
+        }
+
+        var block = new byte[JournalFormat.BlockHeaderBytes + entries.WrittenCount];
+        JournalFormat.WriteBlock(block, id, entries.WrittenSpan);
+        return block;
+    }
 
     private void Do(DiskOperation operation)
     {
@@ -262,7 +296,13 @@ internal sealed class CrashingDisk : IStorage
 
         public void Sync()
         {
-            if ((disk.Bug == StorageBug.LogNotSynced ? ".log" : disk.UnsyncedSuffix) is not { } unsynced || !path.EndsWith(unsynced, StringComparison.Ordinal))
+            var unsynced = disk.Bug switch
+            {
+                StorageBug.LogNotSynced => LogNames.LogSuffix,
+                StorageBug.JournalNotSynced => LogNames.JournalSuffix,
+                _ => disk.UnsyncedSuffix,
+            };
+            if (unsynced is null || !path.EndsWith(unsynced, StringComparison.Ordinal))
             {
                 disk.SyncFile(node);
             }

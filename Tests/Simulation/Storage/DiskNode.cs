@@ -28,6 +28,9 @@ internal sealed record DiskOperation(DiskNode Node, DiskAction Action, long Posi
 {
     /// <summary>The next sync after this write failed: the bytes do not reach the disk, although the process can still read them.</summary>
     public bool IsLost { get; init; }
+
+    /// <summary>How many further bytes of a torn write are missing, although the file has the length for them.</summary>
+    public int MissingBytes { get; init; }
 }
 
 /// <summary>A file with its bytes, or a folder with its names. Keeps its initial state, so that operations can be replayed on it.</summary>
@@ -75,7 +78,7 @@ internal sealed class DiskNode(bool isFolder)
         switch (operation.Action)
         {
             case DiskAction.Write:
-                var end = (int)operation.Position + operation.Bytes!.Length;
+                var end = (int)operation.Position + operation.Bytes!.Length + operation.MissingBytes;
                 Own(Math.Max(Length, end));
                 operation.Bytes.CopyTo(_bytes, (int)operation.Position);
                 Length = Math.Max(Length, end);

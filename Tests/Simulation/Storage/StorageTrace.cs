@@ -109,7 +109,11 @@ internal sealed class StorageTrace : ICommitWaiter
     private (PartitionTable Table, Partition Log) Open(CrashingDisk disk)
     {
         var options = new PartitionTableOptions(
-            CrashingDisk.Root, FlushMode.Batch, new Clock(_clock), NullLogger.Instance, (_, failure) => _failure ??= failure, disk) { FlusherThreads = 0 };
+            CrashingDisk.Root, FlushMode.Batch, new Clock(_clock), NullLogger.Instance, (_, failure) => _failure ??= failure, disk)
+        {
+            FlusherThreads = 0,
+            JournalFileBytes = _settings.SegmentBytes,
+        };
         var table = new PartitionTable(options);
         var log = table.Put(Image, _settings, _isFollower ? 0 : _epoch).Find(0)!;
         Invariant.Require("P3", log.OpenOrNull() is not null, $"the log cannot be opened: {_failure}");
@@ -145,7 +149,7 @@ internal sealed class StorageTrace : ICommitWaiter
                 break;
             case < 9:
                 AppendDuringSync();
-                ((IFlushable)_log).Flush();
+                _table.RunFlushes();
                 break;
             default:
                 Append();
@@ -202,7 +206,7 @@ internal sealed class StorageTrace : ICommitWaiter
     /// <summary>A new leader lacks the last records, which were not committed. As in production, the log has been synced before.</summary>
     private void Truncate()
     {
-        ((IFlushable)_log).Flush();
+        _table.RunFlushes();
         var committed = _batches.Count(batch => new RecordBatchHeader(batch).NextOffset <= _highWatermark);
         if (committed == _batches.Length)
         {

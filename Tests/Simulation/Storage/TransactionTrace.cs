@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Broker.Core.Metadata;
 using Broker.Node;
 using Broker.Node.Partitions;
-using Broker.Node.Storage;
 using Hosting;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -170,7 +169,7 @@ internal sealed class TransactionTrace
 
     private void Commit(long highWatermark)
     {
-        ((IFlushable)_log).Flush();
+        _table.RunFlushes();
         if (_isFollower)
         {
             _highWatermark = highWatermark;
@@ -181,7 +180,7 @@ internal sealed class TransactionTrace
     /// <summary>A new leader lacks the last batches, which were not committed.</summary>
     private void Truncate()
     {
-        ((IFlushable)_log).Flush();
+        _table.RunFlushes();
         var (count, end, epoch) = EndOfRandomUncommitted();
         if (count < _batches.Length)
         {

@@ -49,6 +49,7 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
         {
             NodeId = id,
             FlusherThreads = 0,
+            JournalFileBytes = 4000,
             AbortedPerFile = 2,
             RetentionCheckInterval = TimeSpan.FromSeconds(1),
             OnIsrChange = (_, change) => world.After(5, () => world.Run(this, life, () => world.Controller.ChangeIsr(this, change))),
@@ -112,7 +113,7 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
             ReadMetadata();
         }
 
-        Partition.Flusher.Flush();
+        _partitions.RunFlushes();
         world.Observe(this);
         if (world.Random.Chance(0.05))
         {

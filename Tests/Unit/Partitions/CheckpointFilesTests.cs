@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Broker.Core.Metadata;
 using Broker.Node;
+using Broker.Node.Journaling;
 using Broker.Node.Partitions;
 using Protocol.Wire;
 
@@ -60,7 +61,8 @@ public class CheckpointFilesTests
         world.Time.Now += TimeSpan.FromMinutes(2);
         using var busy = new BusyFlusher(world);
         var cut = new RefusedCut(world);
-        world.Partition.AppendMirrored(PartitionWorld.Batch(baseOffset: 3, leaderEpoch: 2), 1, 0, cut);
+        var tooLargeForJournal = PartitionWorld.Batch(baseOffset: 3, leaderEpoch: 2, valueBytes: JournalQueue.MaxEntryBytes);
+        world.Partition.AppendMirrored(tooLargeForJournal, 1, 0, cut);
         world.Table.RunUpkeep();
         Assert.Equal(ErrorCode.KafkaStorageError, cut.Error);
 

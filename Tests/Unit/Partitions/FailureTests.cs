@@ -1,5 +1,6 @@
 using Broker.Core.Metadata;
 using Broker.Node;
+using Broker.Node.Journaling;
 using Broker.Node.Partitions;
 using Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -77,7 +78,7 @@ public class FailureTests
                 }
             };
             var committed = new PartitionWorld.Committed();
-            world.Partition.Append(PartitionWorld.Batch(), 13, committed);
+            world.Partition.Append(PartitionWorld.Batch(valueBytes: JournalQueue.MaxEntryBytes), 13, committed);
             await syncing.Task;
             var checkpoint = new Thread(() => world.Partition.Checkpoint(isDurable: true, isClosing: false));
             checkpoint.Start();

@@ -22,7 +22,7 @@ internal sealed class PartitionWorld : IAsyncDisposable
     public PartitionWorld(
         FaultyStorage? disk = null, FlushMode flush = FlushMode.Batch, LogSettings? settings = null, int leaderEpoch = 0, MirrorOrigin? mirror = null,
         ManualTime? time = null, int partitions = 1, Guid? topicId = null, TimeSpan retentionCheckInterval = default, ILogger? logger = null,
-        Action<Partition>? onAssigned = null, int flusherThreads = 4)
+        Action<Partition>? onAssigned = null, int flusherThreads = 4, int journalFileBytes = 1024 * 1024)
     {
         Disk = disk ?? new FaultyStorage();
         Time = time ?? new ManualTime();
@@ -32,6 +32,7 @@ internal sealed class PartitionWorld : IAsyncDisposable
         {
             RetentionCheckInterval = retentionCheckInterval,
             FlusherThreads = flusherThreads,
+            JournalFileBytes = journalFileBytes,
             OnAssigned = onAssigned,
         });
         Image = new TopicImage(topicId ?? TopicId, "t", partitions, ImmutableSortedDictionary<string, string>.Empty, mirror: mirror);

@@ -86,6 +86,9 @@ public class ReadDuringTruncationTests
         var synced = new PartitionWorld.Committed();
         pair[1].Append(PartitionWorld.Batch(4), 13, synced, acksAll: false);
         Assert.Equal(ErrorCode.None, await synced.Task);
+
+        // Otherwise, the first sync of a truncation is that of the records in the journal.
+        pair[1].Flusher.Flush();
         pair.Elect(2, 1, 2);
         Assert.Equal(ErrorCode.None, pair[2].Append(PartitionWorld.Batch(3, seed: 9), 13).Error);
         return pair[1].NextFetch()!.Value;

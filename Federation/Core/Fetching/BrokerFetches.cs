@@ -13,12 +13,16 @@ public sealed class BrokerFetches
     internal const int NoSession = -1;
     internal const int NewSession = 0;
 
+    /// <summary>With fewer partitions, a full request costs too little to justify one of the broker's limited sessions.</summary>
+    private const int ManyPartitions = 32;
+
     private readonly LinkedList<FetchedPartition> _partitions = [];
     private readonly HashSet<FetchedPartition> _changed = [];
     private readonly HashSet<PartitionKey> _forgotten = [];
     private int _id;
     private int _epoch;
     private bool _wasIncremental;
+    private bool _wasAsked;
 
     internal BrokerFetches(BrokerAddress address) => Address = address;
 
@@ -72,6 +76,9 @@ public sealed class BrokerFetches
     /// <summary>Adds the session and the partitions to the next request: all of them, or in a session those that have changed.</summary>
     internal void Fill(FetchRequest request, bool usesSession)
     {
+        // Clients without sessions, such as librdkafka, name all partitions in each fetch. The broker need not look at all of them again.
+        usesSession |= _wasAsked && _partitions.Count >= ManyPartitions;
+        _wasAsked = true;
         _wasIncremental = usesSession && _epoch != NewSession;
         (request.SessionId, request.SessionEpoch) = (_id, usesSession ? _epoch : NoSession);
         request.Topics = PartitionKey.ToTopics<FetchedPartition, FetchRequest.FetchTopic>(

@@ -29,6 +29,19 @@ public sealed class ClientFetchesTests
         Assert.Equal((1, 3), (world.Named, world.Positions[77]));
     }
 
+    [Theory]
+    [InlineData(900, 1)]
+    [InlineData(6, 12)]
+    public void A_client_without_a_session_gets_sessions_with_the_brokers_if_it_has_many_partitions(int partitions, int named)
+    {
+        var world = new World(partitions) { UsesSession = false };
+        world.Fetch();
+        world.Fetch();
+        (world.Named, world.Ends[5]) = (0, 3);
+        Assert.Equal((partitions, partitions), (world.Fetch().Count, world.Fetch().Count));
+        Assert.Equal((named, 3, 3), (world.Named, world.Positions[5], world.HighWatermarks[5]));
+    }
+
     [Fact]
     public void Partitions_take_turns_at_a_broker_without_room_for_a_session()
     {
@@ -62,7 +75,9 @@ public sealed class ClientFetchesTests
         for (ulong seed = 1; seed <= 300; seed++)
         {
             var random = new Prng(seed);
-            var world = new World(partitions: 8) { UsesSession = seed % 4 != 0, PartitionsPerAnswer = 1 + random.Next(4) };
+
+            // With about 32 partitions at each broker, the sessions for a client without one begin and end.
+            var world = new World(seed % 8 == 0 ? 100 : 8) { UsesSession = seed % 4 != 0, PartitionsPerAnswer = 1 + random.Next(4) };
             for (var step = 0; step < 150; step++)
             {
                 world.Disturb(random);
@@ -71,7 +86,7 @@ public sealed class ClientFetchesTests
 
             (world.Down, world.HasRoom) = (0, true);
             world.Paused.Clear();
-            for (var step = 0; step < 20; step++)
+            for (var step = 0; step < 60; step++)
             {
                 world.Fetch();
             }

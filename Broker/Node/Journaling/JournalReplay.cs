@@ -40,6 +40,8 @@ internal sealed class JournalReplay(IStorage storage, string directory, ILogger 
             }
             catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
             {
+                // A failed sync may also have lost later bytes of the log, which the journal does not have.
+                new FailureNote(storage, logger).Write(Path.Combine(directory, log.Key.Folder));
                 failure = refused;
             }
         })));

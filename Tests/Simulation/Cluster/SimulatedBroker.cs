@@ -87,7 +87,7 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         _incarnation = world.Random.NextGuid();
         _fetches.Clear();
         _flushing.Clear();
-        Partitions = new PartitionTable(new PartitionTableOptions(
+        Partitions = OpenLogs(new PartitionTableOptions(
             CrashingDisk.Root, FlushMode.Batch, new Clock(Time), world.Errors, OnFailure: (_, _) => world.RestartLater(this), Storage: Disk)
         {
             NodeId = Id,
@@ -386,6 +386,20 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
                 partition.OnIsrNotChanged(change, IsrAnswer.Unknown);
             }
         });
+    }
+
+    /// <summary>If a sync fails during the journal's replay, the process ends, and its supervisor starts it again.</summary>
+    private PartitionTable OpenLogs(PartitionTableOptions options)
+    {
+        var failsOnce = Disk.FailsNextSync;
+        try
+        {
+            return new(options);
+        }
+        catch (IOException) when (failsOnce)
+        {
+            return new(options);
+        }
     }
 
     /// <summary>Syncs what was appended, after the time that the disk takes.</summary>

@@ -116,14 +116,19 @@ public class JournalTests
     public async Task A_replay_that_fails_stops_the_start_and_can_be_repeated()
     {
         await using var world = WithJournal();
+        world.Partition.Append(PartitionWorld.Batch(), 13);
         var disk = world.Disk.Kill();
         disk.OnSync = static path => FailIf(path == Segment);
         Assert.Contains("could not be replayed", RefusalOf(disk), StringComparison.Ordinal);
 
         disk.OnSync = null;
         await using var second = new PartitionWorld(disk);
-        await using var third = new PartitionWorld(disk.CutPower(new Random(1)));
-        Assert.Equal(world.ReadAll(), third.ReadAll());
+        Assert.Equal(3, second.Partition.HighWatermark);
+        for (var seed = 0; seed < 10; seed++)
+        {
+            await using var third = new PartitionWorld(disk.CutPower(new Random(seed)));
+            Assert.Equal(second.ReadAll(), third.ReadAll());
+        }
     }
 
     [Fact]

@@ -89,7 +89,8 @@ public sealed class ImportedClusterTests : IAsyncLifetime
         byte[] assignment = [0, 0, .. WireTypes.Bytes(new ConsumerProtocolAssignment { AssignedPartitions = [new() { Topic = "orders.v1", Partitions = [0] }] }, 0)];
         var joined = await Door.CallAsync<JoinGroupResponse>(client, 3, new JoinGroupRequest
         {
-            GroupId = "billing", SessionTimeoutMs = 60_000, RebalanceTimeoutMs = 100, ProtocolType = "consumer", Protocols = [new() { Name = "range", Metadata = subscription }],
+            GroupId = "billing", SessionTimeoutMs = 60_000, RebalanceTimeoutMs = 60_000, ProtocolType = "consumer",
+            Protocols = [new() { Name = "range", Metadata = subscription }],
         });
         Assert.Equal(subscription, Assert.Single(joined.Members).Metadata.ToArray());
         var synced = await Door.CallAsync<SyncGroupResponse>(client, 3, new SyncGroupRequest

@@ -18,6 +18,9 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
     private readonly FederatedTopic _topic = replica.Topic;
     private ReplicaCut _cut = replica.Task.Cut!;
 
+    // Up to where the home has shown the same records; null if it has not answered.
+    private ReplicaCut? _compared;
+
     /// <param name="compares">Whether other regions can be asked for their records.</param>
     public IEnumerable<RegionCall> Run(bool compares)
     {
@@ -53,6 +56,12 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
         }
 
         yield return All.One(ranges.Count > 0 ? Truncate(ranges, isNew: known is null) : []);
+        var homeHasAll = _compared?.Beyond(replica.Ends) is [];
+        if (homeHasAll && _topic.IsRebuilt && !_topic.IsOnKafka(machine.Region))
+        {
+            yield return All.One(EndlessTransactions.Remove(replica));
+        }
+
         yield return All.One(replica.Report());
     }
 
@@ -70,7 +79,7 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
         yield return compare;
         if (compare.Failure is null)
         {
-            _cut = compare.Result;
+            _cut = _compared = compare.Result;
         }
         else if (machine.Now - (attempts.UncomparedSince ??= machine.Now) < HomeLimit)
         {

@@ -55,6 +55,33 @@ public sealed class UnmarkedTransactionsTests
             .Any(static append => TransactionMarker.TryRead(append.Records.Span, out var marker) && marker.IsCommit));
     }
 
+    /// <summary>The transaction from offset 8 on is open. The one from 5 on has its marker at 9.</summary>
+    [Theory]
+    [InlineData(0, true, 5)]
+    [InlineData(6, true, 8)]
+    [InlineData(10, true, 10)]
+    [InlineData(0, false, 10)]
+    public void A_returned_replica_removes_open_transactions_that_the_home_has_as_plain_records(long plainFrom, bool compares, long kept)
+    {
+        var (ledger, driver, end) = (new OrdersLedger(), new MachineDriver(Eu), 10L);
+        ledger.FailOver(Us, [10, 0]);
+        ledger.Image = ledger.Image.WithTopic(ledger.Orders with { IsRebuilt = true });
+        _ = new HomeTasks(driver.Machine, compares);
+        driver.Run(ledger, seconds: 1, call => call switch
+        {
+            RegionCall.AlterHome alter => new AlterAnswer(default, null, [end = alter.Cuts is [var cut] ? cut.From : end, 0], []),
+            RegionCall.Compare compare => compare.Cut,
+            BundleCall.DescribeRanges =>
+                new DescribeRangesResponse { Open = end > 5 ? [new() { ProducerId = 7, First = end > 9 ? 8 : 5 }] : [] },
+            RegionCall.ReadRecords read => (Batch(1, isTransactional: read.Offset < plainFrom), read.Offset),
+            RegionCall.Execute execute => ledger.Do(execute.Command),
+            _ => null,
+        });
+        Assert.Equal(kept, end);
+        Assert.Null(ledger.Orders.CutOf(Eu));
+        Assert.Empty(driver.Calls.OfType<RegionCall.KeepFork>());
+    }
+
     private static byte[] Batch(long timestamp, bool isTransactional)
     {
         var batch = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = isTransactional };

@@ -45,7 +45,7 @@ internal static class ClientEpochs
     /// <param name="epoch">The epoch that the cluster has found for the consumer's.</param>
     public static long? EndOfForeignEpoch(ClientRouting routing, FederatedTopic? topic, int partition, int epoch = -1)
     {
-        if (!routing.IsRecent || topic is null || (!topic.IsRebuilt && topic.KafkaReplicas.All(replica => replica.Region == topic.Home)))
+        if (!routing.IsRecent || topic is null || !HasForeignEpochs(topic))
         {
             return null;
         }
@@ -66,6 +66,16 @@ internal static class ClientEpochs
     }
 
     /// <summary>
+    /// Whether a consumer keeps its position, however long ago it has arrived. Apache Kafka gives new records low epochs, which have long
+    /// ended on our brokers. If only planned changes have ended them, nothing was truncated.
+    /// </summary>
+    /// <param name="epoch">The epoch that the region's cluster has found for the consumer's.</param>
+    public static bool HasEndedAsPlanned(ClientRouting routing, FederatedTopic? topic, RegionId region, int epoch) =>
+        !routing.Shifts.IsEmpty
+        && topic is { FencingEpoch: > 1, LastFailover: 0, ReservedEpoch: 0, Forks.IsEmpty: true, Cuts.IsEmpty: true }
+        && HasForeignEpochs(topic) && !topic.IsOnKafka(region) && epoch < HomeEpochs.FirstLeaderEpochOf(1);
+
+    /// <summary>
     /// Whether a consumer has to wait if a region's log lacks its epoch. After a loss, nothing has waited for the mirrors. The consumer's
     /// position would be out of range, and it would skip records.
     /// </summary>
@@ -79,4 +89,7 @@ internal static class ClientEpochs
     public static bool HidesCommitted(FederationImage image, TenantId tenant, RegionId region) =>
         ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }
         && image.TopicsOf(tenant).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home));
+
+    private static bool HasForeignEpochs(FederatedTopic topic) =>
+        topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home);
 }

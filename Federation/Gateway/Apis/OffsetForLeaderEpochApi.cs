@@ -50,7 +50,10 @@ internal sealed class OffsetForLeaderEpochApi
             var known = r.Connection.Image!.Topics.GetValueOrDefault(topic.Topic);
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
-                if (ClientEpochs.EndOfForeignEpoch(place.Routing, known, partition.Partition, partition.LeaderEpoch) is { } end)
+                var foreignEnd = ClientEpochs.HasEndedAsPlanned(place.Routing, known, r.Tenant.View.Region, partition.LeaderEpoch)
+                    ? long.MaxValue
+                    : ClientEpochs.EndOfForeignEpoch(place.Routing, known, partition.Partition, partition.LeaderEpoch);
+                if (foreignEnd is { } end)
                 {
                     (partition.LeaderEpoch, partition.EndOffset) = (Math.Max(0, partition.LeaderEpoch), end);
                 }

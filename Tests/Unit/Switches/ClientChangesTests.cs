@@ -138,6 +138,21 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_late_consumer_with_an_epoch_of_Apache_Kafka_keeps_its_position_after_planned_moves()
+    {
+        var moved = _ledger.Orders with { IsRebuilt = true, FencingEpoch = 3 };
+        bool Keeps(FederatedTopic topic, int epoch = 0) => ClientEpochs.HasEndedAsPlanned(Routing, topic, Us, epoch);
+        Assert.False(Keeps(moved));
+        Ask(ToUs);
+        Run(400);
+        Assert.True(Keeps(moved));
+        Assert.False(Keeps(moved, HomeEpochs.FirstLeaderEpochOf(3)));
+        Assert.False(Keeps(moved with { LastFailover = 2 }));
+        Assert.False(Keeps(moved with { IsRebuilt = false }));
+        Assert.False(Keeps(moved with { KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] }));
+    }
+
+    [Fact]
     public void The_way_back_leaves_the_own_clients_of_a_region_that_did_not_answer_at_the_failover()
     {
         _clients.Add(new("us", _clients[0].Client with { Principal = "billing", Groups = [], SinceMs = -1 }));

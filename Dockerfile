@@ -3,9 +3,11 @@ FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
 # The load tests have their own folder, because Garnet has another HdrHistogram.dll than theirs.
+# `dotnet publish` takes a project's own assembly without its native code, so the precompiled command line is copied afterwards.
 # Packages bring native libraries for many platforms, and only this one's stay. On x64, the Kafka client uses centos8-librdkafka.so, which needs no other library.
 RUN dotnet publish Federation/Standalone -c Release -o /app --no-self-contained -p:DebugType=none \
  && dotnet publish Federation/Cli -c Release -o /app --no-self-contained -p:DebugType=none \
+ && cp artifacts/bin/Federation.Cli/release/Federation.Cli.dll /app \
  && dotnet publish Loadtests -c Release -o /app/load --no-self-contained -p:DebugType=none \
  && platform=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/') \
  && find /app/runtimes /app/load/runtimes -mindepth 1 -maxdepth 1 ! -name "$platform" ! -name linux ! -name unix -exec rm -r {} + \

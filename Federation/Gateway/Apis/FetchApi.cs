@@ -33,7 +33,8 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         request.MinBytes = Math.Min(request.MinBytes, request.MaxBytes);
 
         // The gateway chooses the replica itself. Gateways without a zone show the region as their rack.
-        var isZone = request.RackId.Length is > 0 and <= ZoneTable.MaxNameChars && request.RackId != r.Tenant.View.Region.Name;
+        var isZone = request.RackId.Length is > 0 and <= Kernel.ZoneNetworks.MaxNameChars
+            && request.RackId != r.Tenant.View.Region.Name;
         r.Connection.Zone.Rack = isZone ? request.RackId : null;
         request.RackId = "";
         r.ToCluster(request);

@@ -24,7 +24,10 @@ public sealed class StoredDataTests
 
     /// <summary>Only .ci/long reads these. CI reads the formats before and after them.</summary>
     private static readonly string[] Between =
-        ["format-2", "format-2-brokers", "format-3", "format-4", "format-5", "format-6", "format-7", "format-8", "format-11-clusters"];
+    [
+        "format-2", "format-2-brokers", "format-3", "format-4", "format-5", "format-6", "format-7", "format-8", "format-11-clusters",
+        "format-12-clusters",
+    ];
 
     public static IEnumerable<TheoryDataRow<string>> Formats =>
         Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stored"), "*.tar.gz")
@@ -97,7 +100,7 @@ public sealed class StoredDataTests
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
     [Theory(Explicit = true)]
-    [InlineData("format-12-clusters", "clusters 2")]
+    [InlineData("format-13-clusters", "clusters 2")]
     public async Task A_federation_is_stored(string format, string size)
     {
         await using var federation = NewFederation(size, "--set", "log.cleaner.backoff.ms=100");
@@ -106,8 +109,10 @@ public sealed class StoredDataTests
         var asked = await (size.StartsWith("clusters", StringComparison.Ordinal) ? filled.FillClustersAsync() : filled.FillAsync());
         Assert.Equal(0, await federation.StopAsync());
         await federation.StartAsync();
+        var cutPower = await filled.WriteToJournalAsync();
         var contents = await DescribeAsync(federation, size, asked);
-        Assert.Equal(0, await federation.StopAsync());
+        await federation.KillAsync();
+        cutPower();
 
         var ledger = ControlRecovery.Read(Path.Combine(federation.DataFolder, "control"), "eu", Clock.System);
         ControlRecovery.Save(ledger, Path.Combine(federation.DataFolder, Copies.Backup));

@@ -56,8 +56,39 @@ internal sealed class StoredFederation(FederationProcess federation)
         await FedAsync("clients standby us --tenant shop --region eu");
         await FedAsync("drill --tenant shop --lose eu --duration 1s");
         await FedAsync("clients switch --tenant shop --to us");
+        await FillPageAsync();
         string[] paths = ["/v1/topics", "/v1/tenants", "/v1/tenant-moves", "/v1/mirrors/limits", "/v1/clients/rules", "/v1/drills"];
         return new([], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
+    }
+
+    /// <summary>Returns an action that removes the last records from their segment, so that only the journal has them.</summary>
+    public async Task<Action> WriteToJournalAsync()
+    {
+        await FedAsync("topic create journaled --partitions 1 --home eu");
+        Write(Client("eu"), "journaled");
+        var folder = Directory.GetDirectories(federation.DataFolder, "demo.journaled-0", SearchOption.AllDirectories).Single();
+        var segment = Directory.GetFiles(folder, "*.log").Single();
+        var before = await File.ReadAllBytesAsync(segment);
+        Write(Client("eu"), "journaled");
+        return () => File.WriteAllBytes(segment, before);
+    }
+
+    /// <summary>A tiered topic with so many segments that its manifest has a page.</summary>
+    private async Task FillPageAsync()
+    {
+        const int Segments = 530;
+        const string Settings = "remote.storage.enable=true local.retention.ms=1 file.delete.delay.ms=0 segment.ms=1";
+        await FedAsync($"topic create paged --partitions 1 --home eu --config {Settings}");
+        using var producer = new ProducerBuilder<Null, string>(Client("eu")).Build();
+        for (var i = 0; i < Segments; i++)
+        {
+            await producer.ProduceAsync("paged", new() { Value = $"{i}" });
+        }
+
+        await Wait.UntilAsync(
+            async () => await new History("paged").ListOffsetsAsync(federation.Gateway("eu"), History.EarliestLocal) is [>= Segments - 1],
+            () => $"the topic has not left the disk\n{federation.Output}");
+        Assert.NotEmpty(Directory.GetFiles(federation.DataFolder, "*.page", SearchOption.AllDirectories));
     }
 
     /// <summary>A home returns with an empty disk, and copies its records back. One loss report stays open, and an operator closes the other.</summary>

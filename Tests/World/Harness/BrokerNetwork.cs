@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Xunit.Sdk;
 
 namespace Tests.World.Harness;
@@ -70,6 +71,10 @@ internal sealed class BrokerNetwork : IAsyncDisposable
     /// <summary>Ends <see cref="CutOffAsync"/>.</summary>
     public Task HealAsync() => FilterAsync("flush set bridge faults cut");
 
+    /// <summary>The bytes of all IP packets that have passed between the brokers' namespaces.</summary>
+    public async Task<long> CountBytesAsync() =>
+        (long)JsonNode.Parse(await FilterAsync("list counter bridge faults passed"))!["nftables"]![1]!["counter"]!["bytes"]!;
+
     public async ValueTask DisposeAsync()
     {
         await Run.AsyncToEnd("ip", ["link", "del", _name], Wait.Limit);
@@ -81,7 +86,7 @@ internal sealed class BrokerNetwork : IAsyncDisposable
 
     private static string NameOf(int number) => $"brokers{number}";
 
-    private Task FilterAsync(string command) => Run.AsyncOk("ip", ["netns", "exec", _name, "nft", command]);
+    private Task<string> FilterAsync(string command) => Run.AsyncOk("ip", ["netns", "exec", _name, "nft", "--json", command]);
 
     private Task JoinAsync() => Run.AsyncOk("sh", ["-ec", $$"""
         ip -n {{_name}} link add bridge type bridge
@@ -103,9 +108,12 @@ internal sealed class BrokerNetwork : IAsyncDisposable
           set cut {
             type ipv4_addr . ipv4_addr
           }
+          counter passed {
+          }
           chain forwarded {
             type filter hook forward priority 0
             ip saddr . ip daddr @cut drop
+            iifname "port*" oifname "port*" counter name passed
           }
         }
         END

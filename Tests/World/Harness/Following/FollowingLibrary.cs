@@ -11,6 +11,9 @@ internal sealed record FollowingLibrary(string Name, string Program, params stri
     /// <summary>The folder that .ci/clients prints. Without it, librdkafka is the machine's own.</summary>
     private static readonly string? Installed = Environment.GetEnvironmentVariable("FEDERATION_CLIENTS");
 
+    /// <summary>A Python with librdkafka.</summary>
+    public static string Python => Installed is null ? RealParts.PythonWith("confluent_kafka") : $"{Installed}/bin/python";
+
     /// <summary>All, or those that LIBRARIES names. Skips or fails the test if they are not installed.</summary>
     public static FollowingLibrary[] All()
     {
@@ -34,6 +37,6 @@ internal sealed record FollowingLibrary(string Name, string Program, params stri
     {
         "java" => JavaProgram.WithLog(await JavaProgram.CompileAsync(Path.Combine(Sources, "Following.java"), folder)),
         "sarama" => [await Sarama.BuildAsync("following/sarama.go", folder, $"{Installed}/bin/go", $"{Installed}/gocode")],
-        _ => [Installed is null ? RealParts.PythonWith("confluent_kafka") : $"{Installed}/bin/python", $"{Sources}/following.py", program],
+        _ => [Python, $"{Sources}/following.py", program],
     };
 }

@@ -65,6 +65,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
             NodeId = options.NodeId,
             FlusherThreads = size.FlushThreads,
             OpenSegments = size.OpenSegments,
+            AreFollowersRead = options.HasZone,
             OnAssigned = partition =>
             {
                 Replication.OnAssigned(partition);

@@ -59,6 +59,9 @@ public sealed record BrokerOptions
     /// <summary>The broker's rack (broker.rack); null: none.</summary>
     public string? Rack { get; init; }
 
+    /// <summary>Whether <see cref="Rack"/> is a zone whose gateways read from this broker's follower replicas.</summary>
+    public bool HasZone { get; init; }
+
     /// <summary>
     /// Returns the federation's secret. With it, the broker accepts mirrors only from machines that know the secret too (<see cref="Protocol.Transport.LinkProof"/>). If this is
     /// null or the secret is empty, it accepts them from every client that can connect. Called for each request.

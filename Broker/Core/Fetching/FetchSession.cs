@@ -152,12 +152,14 @@ public abstract class FetchSession<TPartition>
             partition.SentLogStartOffset = finding.Error == ErrorCode.None ? finding.LogStartOffset : -1;
         }
 
+        // A follower still has to learn that its last records are committed, because consumers may read them there.
+        var hasAll = partition.FetchOffset >= finding.ReadableEnd && finding.HighWatermark >= finding.ReadableEnd;
         if (finding.RecordBytes > 0)
         {
             _due.Remove(partition);
             _due.Append(partition);
         }
-        else if (finding.Error == ErrorCode.None && !finding.MustTell && partition.FetchOffset >= finding.ReadableEnd)
+        else if (finding.Error == ErrorCode.None && !finding.MustTell && hasAll)
         {
             _due.Remove(partition);
             partition.IsDue = false;

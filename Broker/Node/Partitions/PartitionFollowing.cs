@@ -63,7 +63,7 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
                 return null;
             }
 
-            var highWatermark = Partition.HasReadWaiters ? machine.HighWatermark : long.MaxValue;
+            var highWatermark = Services.Options.AreFollowersRead || Partition.HasReadWaiters ? machine.HighWatermark : long.MaxValue;
             return new FetchPosition(machine.Leader, machine.LeaderEpoch, log.NextOffset, log.Epochs.Latest, Log.StartOffset, highWatermark);
         }
     }

@@ -52,6 +52,9 @@ public sealed record PartitionTableOptions(
     /// <summary>Syncs that may run at once. Measured in docs/decisions/0001-group-commit.md. Simulations set 0 and call <see cref="IFlushable.Flush"/> themselves.</summary>
     internal int FlusherThreads { get; init; } = Kernel.ProcessSize.Small.FlushThreads;
 
+    /// <summary>Whether consumers are sent to followers. These then ask for each new high watermark at once (KIP-1166).</summary>
+    internal bool AreFollowersRead { get; init; }
+
     /// <summary>A file of the journal is full at this size, and a checkpoint begins at half of it. Simulations set a small one.</summary>
     internal int JournalFileBytes { get; init; } = Kernel.Limits.MaxJournalFileBytes / 2;
 

@@ -158,7 +158,8 @@ internal static class TenantCommands
         var works = made.Verified.Length == 0 ? "no region" : string.Join(", ", made.Verified);
         if (!made.IsComplete)
         {
-            return [$"tenant {made.Tenant} works in {works} yet: {made.Problem}. Run the command again to continue"];
+            var state = made.Verified.Length == 0 ? "works in no region yet" : $"works only in {works} so far";
+            return [$"tenant {made.Tenant} {state}: {made.Problem?.TrimEnd('.')}. Run the command again to continue"];
         }
 
         // An older control node does not say whether the tests could write. One that continued the work of another process does not know it.

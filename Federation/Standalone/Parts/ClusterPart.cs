@@ -212,6 +212,7 @@ internal sealed class ClusterPart : IRegionPart
         FederationSecret = () => context.Federation.Secret,
         NeedsApiProofs = () => context.Ledger.HasApiProofs,
         Rack = role.Rack ?? context.Region.Name,
+        HasZone = context.Options.Zone is not null,
         Listeners = [.. role.Listeners.Select(l => new Listener(l.Name, l.Bind, l.Advertised.Host, l.Advertised.Port) { Tls = l.OpenTls(context.Logger("broker")) })],
         Flush = role.Flush,
         Properties = role.Controllers.Count < MinReplicated ? role.Properties : WithReplicas(role.Properties),

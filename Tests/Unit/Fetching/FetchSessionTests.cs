@@ -34,6 +34,18 @@ public class FetchSessionTests
         (4, Gen.Int[0, Partitions].Select(Act (room) => new Act.Fetch(room))));
 
     [Fact]
+    public void A_follower_that_has_all_records_is_checked_until_it_knows_that_they_are_committed()
+    {
+        var session = new Session();
+        var partition = session.Put(Key(0));
+        partition.FetchOffset = 5;
+        session.Settle(partition, new(ErrorCode.None, HighWatermark: 4, 0, 0) { ReadableEnd = 5 }, isFull: false);
+        Assert.True(partition.IsDue);
+        Assert.True(session.Settle(partition, new(ErrorCode.None, HighWatermark: 5, 0, 0), isFull: false));
+        Assert.False(partition.IsDue);
+    }
+
+    [Fact]
     public void Answers_are_those_of_a_look_at_every_partition() => Acts.Array[0, 120].Sample(acts =>
     {
         var session = new Session();

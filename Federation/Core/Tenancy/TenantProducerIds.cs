@@ -12,7 +12,7 @@ namespace Federation.Core.Tenancy;
 /// brokers store the marked ids. All gateways of all regions agree without a table: they share the secret from which the mark is derived. An id has, from the highest
 /// bit: its format (3 bits), the cluster's slot (6), the tenant's mark, and the cluster's counter. In the short format, 010, the mark has 20 bits, and a bit that is 1 for
 /// Federation's brokers precedes a counter of 34. In the long format, 001, the mark has its first 14 bits, and the counter 41. Immutable.
-/// Apache Kafka in a slot that was used before has the format 0001: 12 bits of its range around a mark of 14, and a counter of 34.
+/// Apache Kafka in a slot that was used before has the format 00001: 11 bits of its range around a mark of 14, and a counter of 34.
 /// </summary>
 public sealed class TenantProducerIds
 {
@@ -29,7 +29,9 @@ public sealed class TenantProducerIds
     private const int MarkAt = ShortCounterBits + 1;
     private const int RegionAt = MarkAt + MarkBits;
     private const int FormatAt = 61;
-    private const int RangeFormatAt = FormatAt - 1;
+
+    // The bit between the two belongs to KeyedProducerIds.
+    private const int RangeFormatAt = FormatAt - 2;
     private const int LowRangeBits = LongCounterBits - ShortCounterBits;
     private const int MaxRegionSlot = (1 << (FormatAt - RegionAt)) - 1;
 
@@ -92,7 +94,7 @@ public sealed class TenantProducerIds
     {
         ShortFormat => ((id ^ _mark) & ShortMarkMask) != 0,
         LongFormat => ((id ^ _mark) & LongMarkMask) != 0,
-        0 when (id & RangeFormat) != 0 => ((id ^ _mark) & LongMarkMask) != 0,
+        0 when id >> RangeFormatAt == 1 => ((id ^ _mark) & LongMarkMask) != 0,
         _ => false,
     };
 

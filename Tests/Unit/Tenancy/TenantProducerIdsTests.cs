@@ -45,6 +45,8 @@ public class TenantProducerIdsTests
     [InlineData(long.MinValue | (1L << 62))]
     [InlineData(7L)]
     [InlineData((63L << 48) | 7L)]
+    [InlineData((0b10L << 59) | 7L)]
+    [InlineData((0b11L << 59) | 7L)]
     [InlineData((32_767L << 48) | 7L)]
     [InlineData(long.MaxValue)]
     public void Ids_without_a_tenant_are_accepted(long id) => Assert.False(Of("acme", region: 1).IsForeign(id));

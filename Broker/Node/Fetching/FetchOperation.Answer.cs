@@ -140,8 +140,8 @@ internal sealed partial class FetchOperation
     }
 
     /// <summary>
-    /// Ends the wait and builds the response before it returns, because a later request is about to change the session. A later turn then sends the
-    /// response.
+    /// Ends the wait and builds the response before it returns, because a later request is about to change the session. A later turn
+    /// then sends the response.
     /// </summary>
     private void FinishHere()
     {

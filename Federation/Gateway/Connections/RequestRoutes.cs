@@ -24,7 +24,8 @@ internal static class RequestRoutes
     /// <param name="reservedBytes">The largest possible size of the answer, if that is much; else 0.</param>
     public static ValueTask<UpstreamReply<TResponse>?> AskAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage request, long reservedBytes = 0)
         where TResponse : class, IWireMessage<TResponse>, new() =>
-        SendAsync<TResponse>(r, r.Connection.Link(broker), new(r.Key, r.UpstreamVersion, r.Header.ClientId, request, r.Frame, reservedBytes));
+        SendAsync<TResponse>(
+            r, r.Connection.Link(broker), new(r.Key, r.UpstreamVersion, r.Header.ClientId, request, r.Frame, reservedBytes));
 
     /// <summary>Like <see cref="AskAsync"/>, for information that the gateway itself needs before it can forward the client's request.</summary>
     public static ValueTask<UpstreamReply<TResponse>?> AskFirstAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage question, short version)
@@ -126,7 +127,8 @@ internal static class RequestRoutes
         }
     }
 
-    private static async ValueTask<UpstreamReply<TResponse>?> SendAsync<TResponse>(GatewayRequest r, UpstreamLink link, UpstreamRequest asked)
+    private static async ValueTask<UpstreamReply<TResponse>?> SendAsync<TResponse>(
+        GatewayRequest r, UpstreamLink link, UpstreamRequest asked)
         where TResponse : class, IWireMessage<TResponse>, new()
     {
         ReceivedFrame? received = null;

@@ -56,7 +56,7 @@ public class SystemNumbersTests
     private static readonly HashSet<string> InBothLibraries =
     [
         "accept4", "close", "connect", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fcntl", "fdatasync", "flock", "fsync", "getrlimit", "getsockname", "getsockopt", "open",
-        "read", "readv", "recv", "send", "sendfile", "sendmsg", "setsockopt", "signal", "socket", "sync", "syncfs", "write",
+        "readv", "recv", "send", "sendfile", "sendmsg", "setsockopt", "signal", "socket", "sync", "syncfs", "write",
         "execv", "preadv2", "setenv", "syscall",
     ];
 

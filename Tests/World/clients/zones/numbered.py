@@ -38,7 +38,8 @@ producer, consumer = Producer(settings), Consumer(settings)
 consumer.subscribe(["orders"], on_assign=assigned)
 while True:
     limit = int(pathlib.Path(sys.argv[2]).read_text())
-    for _ in range(min(limit - sent, int(sys.argv[3]))):
+    # On a slow machine, a backlog would grow without end.
+    for _ in range(min(limit - sent, int(sys.argv[3]), 5 * int(sys.argv[3]) - len(producer))):
         key = f"{settings['group.id']} {sent // PARTITIONS}"
         producer.produce("orders", "x" * (1000 - len(key)), key, sent % PARTITIONS, on_delivery=delivered)
         sent += 1

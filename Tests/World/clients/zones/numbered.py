@@ -39,7 +39,7 @@ consumer.subscribe(["orders"], on_assign=assigned)
 while True:
     limit = int(pathlib.Path(sys.argv[2]).read_text())
     # On a slow machine, a backlog would grow without end.
-    for _ in range(min(limit - sent, int(sys.argv[3]), 5 * int(sys.argv[3]) - len(producer))):
+    for _ in range(min(limit - sent, int(sys.argv[3])) if len(producer) < 5 * int(sys.argv[3]) else 0):
         key = f"{settings['group.id']} {sent // PARTITIONS}"
         producer.produce("orders", "x" * (1000 - len(key)), key, sent % PARTITIONS, on_delivery=delivered)
         sent += 1

@@ -119,11 +119,9 @@ public sealed class StoredDataTests
         ControlRecovery.Begin(Path.Combine(federation.DataFolder, Copies.Quorum), "eu", new Uri("http://127.0.0.1:1"), ledger, Clock.System);
 
         var target = Path.Combine(Path.GetDirectoryName(ScriptClient.Folder)!, "Stored", format);
-        await using (var archive = new GZipStream(File.Create($"{target}.tar.gz"), CompressionLevel.SmallestSize))
-        {
-            await TarFile.CreateFromDirectoryAsync(federation.DataFolder, archive, includeBaseDirectory: false);
-        }
 
+        // TarFile leaves out the hidden folder that belongs to a journal.
+        await Run.AsyncOk("tar", ["-czf", $"{target}.tar.gz", "-C", federation.DataFolder, "."]);
         await File.WriteAllTextAsync($"{target}.txt", contents);
         TestContext.Current.TestOutputHelper?.WriteLine($"{target}.tar.gz has {new FileInfo($"{target}.tar.gz").Length} bytes");
     }

@@ -116,6 +116,18 @@ public static partial class Limits
     /// <summary>A text that the console searches for.</summary>
     public const int MaxConsoleSearchChars = 500;
 
+    /// <summary>Levels of parentheses and `not` in a search.</summary>
+    internal const int MaxSearchDepth = 32;
+
+    /// <summary>JSON with more levels is searched as text.</summary>
+    internal const int MaxSearchedJsonDepth = 256;
+
+    /// <summary>Records in a file that the console offers.</summary>
+    internal const int MaxDownloadRecords = 100_000;
+
+    /// <summary>The size after which such a file gets no further record. The console holds the file in memory.</summary>
+    internal const int MaxDownloadBytes = 16 * 1024 * 1024;
+
     /// <summary>Records after which a search of the console stops until the user continues it.</summary>
     public const int MaxConsoleSearchRecords = 1_000_000;
 

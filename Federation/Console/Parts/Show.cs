@@ -75,12 +75,8 @@ internal static class Show
             ? char.ToUpperInvariant(text[0]) + text[1..] : text) + (text.EndsWith('.') || text.EndsWith(':') ? "" : ".");
 
     /// <summary>Cuts a tenant's text, and writes the characters that are invisible or that reorder what follows them as escapes.</summary>
-    public static string Visible(string text, int maxChars) => string.Concat(text.Take(maxChars).Select(static c => c switch
-    {
-        (< ' ' and not ('\n' or '\t')) or '\u007f' => $"\\x{(int)c:x2}",
-        (>= '\u0080' and <= '\u009f') or (>= '\u202a' and <= '\u202e') or (>= '\u2066' and <= '\u2069') => $"\\u{(int)c:x4}",
-        _ => $"{c}",
-    })) + (text.Length > maxChars ? "…" : "");
+    public static string Visible(string text, int maxChars) =>
+        Kernel.Search.ShownText.Visible(text[..Math.Min(maxChars, text.Length)]) + (text.Length > maxChars ? "…" : "");
 
     private static string Scaled(double value, string[] units, string gap)
     {

@@ -2,6 +2,7 @@ using System.Text.Json;
 using CsCheck;
 using Federation.WebConsole.Api;
 using Federation.WebConsole.Records;
+using Kernel.Search;
 using Microsoft.AspNetCore.Http;
 
 namespace Tests.Unit.WebConsole;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 
-namespace Federation.WebConsole.Records;
+namespace Kernel.Search;
 
 /// <summary>A decimal number of any size, for exact comparisons. Its value is 0.DIGITS times a power of ten, and its digits neither begin nor end with 0. Pure.</summary>
 internal readonly record struct DecimalText(int Sign, BigInteger Exponent, string Digits)

@@ -17,7 +17,7 @@ internal static class AccessCommands
 
     public static Command BuildWhoAmI() => new Command("whoami", "The operator whose token or certificate `fed` uses").Does(async (client, parsed, format, cancel) =>
     {
-        var (who, code) = await client.GetAsync("/v1/whoami", AccessJson.Default.OperatorResource, cancel).ConfigureAwait(false);
+        var (who, code) = await client.SendAsync(AccessCalls.WhoAmI(), cancel).ConfigureAwait(false);
         Output.Print(
             who, AccessJson.Default.OperatorResource, format, ["OPERATOR", "ROLE", "TENANTS", "RECORDS"],
             [[TerminalText.Of(who.Name), who.Role, who.Tenants is null ? "all" : string.Join(',', who.Tenants), who.Records]], parsed.InvocationConfiguration.Output);
@@ -55,13 +55,10 @@ internal static class AccessCommands
         var all = new AuditList([], Next: null, []);
         do
         {
-            (string Name, string? Value)[] parameters =
-            [
-                ("tenant", parsed.GetValue(Tenant)), ("operator", parsed.GetValue(Operator)), ("search", parsed.GetValue(Search)), ("since", TextOf(since)), ("before", TextOf(all.Next)),
-                ("limit", $"{Math.Min(limit - all.Entries.Length, Limits.MaxAuditPageEntries)}"),
-            ];
-            var query = string.Join('&', parameters.Where(static one => one.Value is not null).Select(static one => $"{one.Name}={Uri.EscapeDataString(one.Value!)}"));
-            var (page, _) = await client.GetAsync($"/v1/audit?{query}", AccessJson.Default.AuditList, cancel).ConfigureAwait(false);
+            var most = Math.Min(limit - all.Entries.Length, Limits.MaxAuditPageEntries);
+            var call = AccessCalls.Audit(
+                parsed.GetValue(Tenant), parsed.GetValue(Operator), parsed.GetValue(Search), TextOf(since), TextOf(all.Next), most);
+            var (page, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             all = new([.. all.Entries, .. page.Entries], page.Next, [.. all.Troubles.Union(page.Troubles)]);
         }
         while (all.Next is not null && all.Entries.Length < limit);

@@ -35,14 +35,14 @@ internal static class BundleCommands
                     Name = parsed.GetValue(Name), Prefix = parsed.GetValue(prefix), Topics = Topics(parsed.GetValue(topics)), Home = parsed.GetValue(home),
                     Mirrors = TopicCommands.Regions(parsed.GetValue(mirrors)), Failover = parsed.GetValue(failover),
                 };
-                var path = ControlClient.OfTenant("/v1/bundles", parsed.GetValue(Tenant));
-                return Print(await client.PostAsync(path, body, BundleJson.Default.BundleWish, BundleJson.Default.BundleResource, cancel).ConfigureAwait(false), format);
+                return Print(await client.SendAsync(BundleCalls.Create(parsed.GetValue(Tenant), body), cancel)
+                    .ConfigureAwait(false), format);
             });
     }
 
     private static Command List() => new Command("list", "The bundles, with their homes and mirrors") { Tenant }.Does(async (client, parsed, format, cancel) =>
     {
-        var (list, code) = await client.GetAsync(ControlClient.OfTenant("/v1/bundles", parsed.GetValue(Tenant)), BundleJson.Default.BundleList, cancel).ConfigureAwait(false);
+        var (list, code) = await client.SendAsync(BundleCalls.List(parsed.GetValue(Tenant)), cancel).ConfigureAwait(false);
         Output.Print(list, BundleJson.Default.BundleList, format, Columns, list.Bundles.Select(Row));
         Output.SayIfEmpty(parsed, list.Bundles, "There are no bundles. `fed bundle create NAME --prefix PREFIX --home REGION --mirror REGION` creates one.");
         return code;
@@ -51,7 +51,8 @@ internal static class BundleCommands
     private static Command Describe() => new Command("describe", "One bundle with its topics, also those that are at risk because they have no mirror yet") { Name, Tenant }
         .Does(async (client, parsed, format, cancel) =>
         {
-            var answer = await client.GetAsync(PathOf(parsed), BundleJson.Default.BundleResource, cancel).ConfigureAwait(false);
+            var answer = await client.SendAsync(BundleCalls.Describe(parsed.GetValue(Name)!, parsed.GetValue(Tenant)), cancel)
+                .ConfigureAwait(false);
             var (bundle, code) = (answer.Value, Print(answer, format));
             if (format == Output.Table)
             {
@@ -91,7 +92,8 @@ internal static class BundleCommands
                     return ExitCode.Error;
                 }
 
-                return Print(await client.PatchAsync(PathOf(parsed), body, BundleJson.Default.AlterBundleBody, BundleJson.Default.BundleResource, cancel).ConfigureAwait(false), format);
+                var call = BundleCalls.Alter(parsed.GetValue(Name)!, parsed.GetValue(Tenant), body);
+                return Print(await client.SendAsync(call, cancel).ConfigureAwait(false), format);
             });
     }
 
@@ -105,7 +107,8 @@ internal static class BundleCommands
             {
                 if (parsed.GetValue(cancelMove))
                 {
-                    return Print(await client.DeleteAsync(PathOf(parsed, "/move"), BundleJson.Default.BundleResource, cancel).ConfigureAwait(false), format);
+                    var call = BundleCalls.CancelMove(parsed.GetValue(Name)!, parsed.GetValue(Tenant));
+                    return Print(await client.SendAsync(call, cancel).ConfigureAwait(false), format);
                 }
 
                 var body = new MoveBody { Bundle = parsed.GetValue(Name), To = parsed.GetValue(to), Tenant = parsed.GetValue(Tenant) };
@@ -124,7 +127,8 @@ internal static class BundleCommands
                     return ExitCode.Error;
                 }
 
-                var (bundle, code) = await client.DeleteAsync(PathOf(parsed), BundleJson.Default.BundleResource, cancel).ConfigureAwait(false);
+                var (bundle, code) = await client.SendAsync(BundleCalls.Delete(parsed.GetValue(Name)!, parsed.GetValue(Tenant)), cancel)
+                    .ConfigureAwait(false);
                 if (format == Output.Json)
                 {
                     Output.PrintJson(bundle, BundleJson.Default.BundleResource, parsed.InvocationConfiguration.Output);
@@ -139,8 +143,6 @@ internal static class BundleCommands
 
     /// <summary>Null if no topic is given.</summary>
     private static string[]? Topics(string[]? texts) => texts is { Length: > 0 } ? [.. texts.SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries))] : null;
-
-    private static string PathOf(ParseResult parsed, string part = "") => ControlClient.OfTenant($"/v1/bundles/{Uri.EscapeDataString(parsed.GetValue(Name)!)}{part}", parsed.GetValue(Tenant));
 
     private static int Print(ControlAnswer<BundleResource> answer, string format)
     {

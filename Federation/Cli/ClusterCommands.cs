@@ -14,10 +14,6 @@ internal static class ClusterCommands
         CustomParser = RegionNames.Read,
     };
 
-    /// <summary>A path of the API, which may have parameters, with the parameter that selects a cluster unless that is null.</summary>
-    public static string OnCluster(string path, string? cluster) =>
-        cluster is null ? path : $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}cluster={Uri.EscapeDataString(cluster)}";
-
     public static Command Build()
     {
         var status = new Command("status", "A cluster's brokers, partitions that are offline or lack replicas, and replicas that move")
@@ -25,7 +21,8 @@ internal static class ClusterCommands
             Cluster,
         }.Does(async (client, parsed, format, cancel) =>
         {
-            var (cluster, code) = await client.GetAsync(OnCluster("/v1/cluster", parsed.GetValue(Cluster)), ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
+            var (cluster, code) = await client.SendAsync(ClusterCalls.Describe(cluster: parsed.GetValue(Cluster)), cancel)
+                .ConfigureAwait(false);
             Output.Print(cluster, ClusterJson.Default.ClusterResource, format,
                 ["BROKER", "ADDRESS", "RACK", "STATE", "CONTROLLER", "LEADS", "REPLICAS"],
                 cluster.Brokers.Select(b => new[]

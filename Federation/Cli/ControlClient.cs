@@ -31,15 +31,12 @@ internal sealed class ControlClient(Uri address, AuthenticationHeaderValue? cred
     /// <summary>The regions that have not confirmed the last change of access; null if all have.</summary>
     public string? Unconfirmed { get; private set; }
 
-    public Task<ControlAnswer<T>> GetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancel) =>
-        SendAsync(new HttpRequestMessage(HttpMethod.Get, path), type, cancel);
-
     /// <summary>Returns the resource under the path, or the default value if there is none, or if the region has an older version without this path.</summary>
-    public async Task<T?> TryGetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancel)
+    public async Task<T?> TryGetAsync<T>(ControlCall<T> call, CancellationToken cancel)
     {
         try
         {
-            return (await GetAsync(path, type, cancel).ConfigureAwait(false)).Value;
+            return (await SendAsync(call, cancel).ConfigureAwait(false)).Value;
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
@@ -47,17 +44,12 @@ internal sealed class ControlClient(Uri address, AuthenticationHeaderValue? cred
         }
     }
 
-    public Task<ControlAnswer<T>> DeleteAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancel) =>
-        SendAsync(new HttpRequestMessage(HttpMethod.Delete, path), type, cancel);
-
-    public Task<ControlAnswer<T>> PostAsync<TBody, T>(string path, TBody body, JsonTypeInfo<TBody> bodyType, JsonTypeInfo<T> type, CancellationToken cancel) =>
-        SendAsync(new HttpRequestMessage(HttpMethod.Post, path) { Content = JsonContent.Create(body, bodyType) }, type, cancel);
-
-    public Task<ControlAnswer<T>> PatchAsync<TBody, T>(string path, TBody body, JsonTypeInfo<TBody> bodyType, JsonTypeInfo<T> type, CancellationToken cancel) =>
-        SendAsync(new HttpRequestMessage(HttpMethod.Patch, path) { Content = JsonContent.Create(body, bodyType) }, type, cancel);
-
-    public Task<ControlAnswer<T>> PostAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancel) =>
-        SendAsync(new HttpRequestMessage(HttpMethod.Post, path), type, cancel);
+    public Task<ControlAnswer<T>> SendAsync<T>(ControlCall<T> call, CancellationToken cancel)
+    {
+        var target = call.Problem is { } problem ? throw new CliException(problem, ExitCode.Usage) : call.Target;
+        var body = call.Body is null ? null : new ByteArrayContent(call.Body) { Headers = { ContentType = new("application/json") } };
+        return SendAsync(new HttpRequestMessage(call.Method, target) { Content = body }, call.Answer, cancel);
+    }
 
     /// <summary>Returns if the region can serve clients, which needs no token. Throws <see cref="CliException"/> if it cannot.</summary>
     public async Task CheckReadyAsync(CancellationToken cancel)
@@ -70,10 +62,6 @@ internal sealed class ControlClient(Uri address, AuthenticationHeaderValue? cred
             throw new CliException(why, ExitCode.Of((int)answer.StatusCode));
         }
     }
-
-    /// <summary>A path of the API, which may have parameters, with the parameter that selects a tenant unless that is null.</summary>
-    public static string OfTenant(string path, string? tenant) =>
-        tenant is null ? path : $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}tenant={Uri.EscapeDataString(tenant)}";
 
     public void Dispose() => _http.Dispose();
 

@@ -68,8 +68,10 @@ internal static class DeadLetterCommands
                 throw new CliException("--raw does not write to a terminal, which would interpret the bytes: add `> FILE`", ExitCode.Usage);
             }
 
-            var (path, at) = (PathOf(parsed, parsed.GetValue(topic)!, "/read"), OffsetText.Position(parsed.GetValue(position)!));
-            var (content, code) = await client.PostAsync(path, at, DeadLetterJson.Default.DeadLetterPosition, DeadLetterJson.Default.DeadLetterContent, cancel).ConfigureAwait(false);
+            var at = OffsetText.Position(parsed.GetValue(position)!);
+            var call = DeadLetterCalls.Read(
+                parsed.GetValue(topic)!, parsed.GetValue(Tenant), at, parsed.GetValue(Region), parsed.GetValue(Reason));
+            var (content, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             if (parsed.GetValue(raw))
             {
                 await using var output = Console.OpenStandardOutput();
@@ -119,9 +121,10 @@ internal static class DeadLetterCommands
             }
 
             // A dry run of all requests comes first, so that a dead letter that cannot be replayed stops the command before it has written any.
-            var (path, body) = (PathOf(parsed, name, "/replay"), new ReplayBody([.. chosen], parsed.GetValue(to), DryRun: true));
-            var result = await SendAsync(client, path, body, cancel).ConfigureAwait(false);
-            result = parsed.GetValue(dryRun) ? result : await SendAsync(client, path, body with { DryRun = false }, cancel).ConfigureAwait(false);
+            var body = new ReplayBody([.. chosen], parsed.GetValue(to), DryRun: true);
+            var result = await SendAsync(client, parsed, name, body, cancel).ConfigureAwait(false);
+            result = parsed.GetValue(dryRun) ? result : await SendAsync(client, parsed, name, body with { DryRun = false }, cancel)
+                .ConfigureAwait(false);
             GroupCommands.Print(parsed, result, DeadLetterJson.Default.ReplayResult, ["DEAD LETTER", "TOPIC", "PARTITION", "OFFSET"], result.Records.Select(
                 static record => new[] { $"{record.DeadLetter}", record.Topic, $"{record.Partition}", record.Offset is { } offset ? $"{offset}" : "-" }));
             if (result.Failure is { } failure)
@@ -137,14 +140,17 @@ internal static class DeadLetterCommands
         });
     }
 
-    private static async Task<ReplayResult> SendAsync(ControlClient client, string path, ReplayBody body, CancellationToken cancel)
+    private static async Task<ReplayResult> SendAsync(
+        ControlClient client, ParseResult parsed, string topic, ReplayBody body, CancellationToken cancel)
     {
         var done = new List<ReplayedRecord>();
         foreach (var part in body.Positions!.Chunk(Limits.MaxReplayedDeadLetters))
         {
             try
             {
-                var (result, _) = await client.PostAsync(path, body with { Positions = part }, DeadLetterJson.Default.ReplayBody, DeadLetterJson.Default.ReplayResult, cancel).ConfigureAwait(false);
+                var call = DeadLetterCalls.Replay(
+                    topic, parsed.GetValue(Tenant), body with { Positions = part }, parsed.GetValue(Region), parsed.GetValue(Reason));
+                var (result, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 done.AddRange(result.Records);
                 if (result.Failure is not null)
                 {
@@ -167,12 +173,15 @@ internal static class DeadLetterCommands
 
     private static async Task<DeadLetterList> ReadAsync(ControlClient client, ParseResult parsed, string topic, int most, CancellationToken cancel)
     {
-        var (letters, group) = (new List<DeadLetterResource>(), parsed.GetValue(Group) is { } name ? $"&group={Uri.EscapeDataString(name)}" : "");
+        var (letters, group) = (new List<DeadLetterResource>(), parsed.GetValue(Group));
         var next = parsed.GetValue(From) is { } from ? OffsetText.Position(from) : new DeadLetterPosition(0, 0);
         while (next is not null && letters.Count < most)
         {
-            var query = $"?partition={next.Partition}&offset={next.Offset}&limit={Math.Min(most - letters.Count, Limits.MaxListedDeadLetters)}{group}";
-            var (page, _) = await client.GetAsync(PathOf(parsed, topic, query), DeadLetterJson.Default.DeadLetterList, cancel).ConfigureAwait(false);
+            var limit = Math.Min(most - letters.Count, Limits.MaxListedDeadLetters);
+            var call = DeadLetterCalls.List(
+                topic, parsed.GetValue(Tenant), parsed.GetValue(Region), parsed.GetValue(Reason), next.Partition, next.Offset, limit,
+                group);
+            var (page, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             letters.AddRange(page.DeadLetters);
             next = page.Next;
         }
@@ -182,7 +191,7 @@ internal static class DeadLetterCommands
 
     private static async Task<int> ListTopicsAsync(ControlClient client, ParseResult parsed, CancellationToken cancel)
     {
-        var (list, code) = await client.GetAsync(ControlClient.OfTenant("/v1/dead-letters", parsed.GetValue(Tenant)), DeadLetterJson.Default.DeadLetterTopicList, cancel).ConfigureAwait(false);
+        var (list, code) = await client.SendAsync(DeadLetterCalls.Topics(parsed.GetValue(Tenant)), cancel).ConfigureAwait(false);
         GroupCommands.Print(parsed, list, DeadLetterJson.Default.DeadLetterTopicList, ["TENANT", "TOPIC", "REGION", "RECORDS"],
             list.Topics.Select(static topic => new[] { topic.Tenant, topic.Name, topic.Region, MirrorTable.Known(topic.Records) }));
         Output.SayIfEmpty(parsed, list.Topics, "No topic has dlq or dlt in its name. `fed dlq list TOPIC` reads a topic with any name.");
@@ -191,20 +200,6 @@ internal static class DeadLetterCommands
     }
 
     private static Argument<string> TopicArgument() => new("topic") { Description = "The dead-letter topic" };
-
-    private static string PathOf(ParseResult parsed, string topic, string below)
-    {
-        var path = topic is "" or "." or ".." ? throw new CliException($"'{topic}' is not a topic's name", ExitCode.Usage) : $"/v1/dead-letters/{Uri.EscapeDataString(topic)}{below}";
-        foreach (var (name, option) in new[] { ("region", Region), ("reason", Reason) })
-        {
-            if (parsed.GetValue(option) is { } value)
-            {
-                path += $"{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{name}={Uri.EscapeDataString(value)}";
-            }
-        }
-
-        return ControlClient.OfTenant(path, parsed.GetValue(Tenant));
-    }
 
     private static string RecordOf(DeadLetterSource? source) =>
         source?.Topic is null ? "-" : $"{source.Topic}:{MirrorTable.Known(source.Partition ?? -1)}:{MirrorTable.Known(source.Offset ?? -1)}";

@@ -6,21 +6,17 @@ namespace Federation.Cli;
 internal static class Differences
 {
     public static Task OfMirrorsAsync(ControlClient client, string? tenant, string[]? regions, CancellationToken cancel) =>
-        regions is null or [] ? Task.CompletedTask : SayAsync(client, tenant, regions.Select(static region => ("mirror", (string?)region)), cancel);
+        regions is null or [] ? Task.CompletedTask : SayAsync(client, MirrorCalls.Differences(regions, tenant), cancel);
 
     /// <summary>A bundle has no topic on Apache Kafka.</summary>
-    public static Task OfMoveAsync(ControlClient client, MoveBody move, CancellationToken cancel) => move.Bundle is not null ? Task.CompletedTask : SayAsync(
-        client,
-        move.Tenant,
-        [.. (move.Topics ?? []).Select(static topic => ("topic", (string?)topic)), ("from", move.From), ("cluster", move.Cluster), ("to", move.To), ("failover", move.Failover ? "true" : null)],
-        cancel);
+    public static Task OfMoveAsync(ControlClient client, MoveBody move, CancellationToken cancel) =>
+        move.Bundle is not null ? Task.CompletedTask : SayAsync(client, MoveCalls.Differences(move), cancel);
 
-    private static async Task SayAsync(ControlClient client, string? tenant, IEnumerable<(string Name, string? Value)> parameters, CancellationToken cancel)
+    private static async Task SayAsync(ControlClient client, ControlCall<DifferenceList> call, CancellationToken cancel)
     {
-        var query = string.Join('&', parameters.Where(static one => one.Value is not null).Select(static one => $"{one.Name}={Uri.EscapeDataString(one.Value!)}"));
         try
         {
-            var (list, _) = await client.GetAsync(ControlClient.OfTenant($"/v1/differences?{query}", tenant), MoveJson.Default.DifferenceList, cancel).ConfigureAwait(false);
+            var (list, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Array.ForEach(list.Differences ?? [], static difference => Output.Say($"fed: {difference}"));
         }
         catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)

@@ -44,7 +44,7 @@ internal static class DoctorCommand
         if (file is null)
         {
             using var control = new ControlClient(address);
-            return (await control.GetAsync(ControlClient.OfTenant("/v1/doctor", tenant), type, cancel).ConfigureAwait(false)).Value;
+            return (await control.SendAsync(TrafficCalls.Doctor(tenant), cancel).ConfigureAwait(false)).Value;
         }
 
         var credential = CredentialFile.Parse(await CredentialFile.ReadTextAsync(file, cancel).ConfigureAwait(false));
@@ -55,7 +55,7 @@ internal static class DoctorCommand
 
         var password = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{credential.Username}:{credential.Password}")));
         using var client = new ControlClient(address, password, credential.Ca);
-        return (await client.GetAsync("/kafka/doctor", type, cancel).ConfigureAwait(false)).Value;
+        return (await client.SendAsync(ControlCall.Get($"/kafka/doctor", type), cancel).ConfigureAwait(false)).Value;
     }
 
     /// <summary>Findings that follow each other and have the same remedy share one line for it.</summary>

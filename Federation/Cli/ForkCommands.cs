@@ -15,8 +15,8 @@ internal static class ForkCommands
         return new Command("reconcile", "After a failover, appends the records that the returned region has kept to their topic, without those that producers have sent again") { fork, tenant }
             .Does(async (client, parsed, format, cancel) =>
             {
-                var path = ControlClient.OfTenant($"/v1/forks/{Uri.EscapeDataString(parsed.GetValue(fork)!)}/reconcile", parsed.GetValue(tenant));
-                var (result, code) = await client.PostAsync(path, MoveJson.Default.ForkResource, cancel).ConfigureAwait(false);
+                var call = MoveCalls.ReconcileFork(parsed.GetValue(fork)!, parsed.GetValue(tenant));
+                var (result, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 Print(result, format);
                 return code;
             });
@@ -37,9 +37,8 @@ internal static class ForkCommands
                 return ExitCode.Error;
             }
 
-            var path = ControlClient.OfTenant($"/v1/forks/{Uri.EscapeDataString(name)}", parsed.GetValue(tenant));
-            path = NoWayBack.AddTo(path, parsed);
-            var (result, code) = await client.DeleteAsync(path, MoveJson.Default.ForkResource, cancel).ConfigureAwait(false);
+            var call = MoveCalls.DiscardFork(name, parsed.GetValue(tenant), parsed.GetValue(NoWayBack.Option));
+            var (result, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Print(result, format);
             return code;
         });

@@ -37,8 +37,8 @@ internal static class GroupChangeCommands
             {
                 Topics = [.. (parsed.GetValue(topics) ?? []).Select(OffsetText.Topic)], DryRun = parsed.GetValue(dryRun), Create = parsed.GetValue(create), SkipUnreachable = parsed.GetValue(skip),
             };
-            var path = GroupCommands.PathOf(parsed.GetValue(name)!, parsed.GetValue(tenant), "/reset");
-            var (result, code) = await client.PostAsync(path, body, GroupJson.Default.ResetGroupBody, GroupJson.Default.GroupReset, cancel).ConfigureAwait(false);
+            var call = GroupCalls.Reset(parsed.GetValue(name)!, parsed.GetValue(tenant), body);
+            var (result, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             GroupCommands.Print(parsed, result, GroupJson.Default.GroupReset, ["TOPIC", "PARTITION", "REGION", "FROM", "TO", "STATE", "REMARK"], result.Offsets.Select(
                 static change => new[] { change.Topic, $"{change.Partition}", change.Region, change.From is { } from ? $"{from}" : "-", $"{change.To}", change.State, change.Remark ?? "" }));
             GroupCommands.Say(parsed, result.Notes, result.Troubles);
@@ -53,13 +53,13 @@ internal static class GroupChangeCommands
         return new Command("delete", "Deletes a group without members in all regions, with its offsets and its limits") { name, tenant, yes, skip }.Does(async (client, parsed, format, cancel) =>
         {
             var group = parsed.GetValue(name)!;
-            var path = GroupCommands.PathOf(group, parsed.GetValue(tenant), parsed.GetValue(skip) ? "?skipUnreachable=true" : "");
             if (!parsed.GetValue(yes) && !TopicCommands.IsSure(group, "delete", "the group and its offsets in all regions"))
             {
                 return ExitCode.Error;
             }
 
-            var (result, code) = await client.DeleteAsync(path, GroupJson.Default.GroupDeletion, cancel).ConfigureAwait(false);
+            var call = GroupCalls.Delete(group, parsed.GetValue(tenant), parsed.GetValue(skip));
+            var (result, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             GroupCommands.Print(parsed, result, GroupJson.Default.GroupDeletion, ["GROUP", "REGION", "STATE"], result.Regions.Select(region => new[] { group, region, "deleted" }));
             GroupCommands.Say(parsed, result.Notes, result.Troubles);
             return code;
@@ -79,8 +79,8 @@ internal static class GroupChangeCommands
         {
             var (group, (topic, partition, offset)) = (parsed.GetValue(name)!, OffsetText.Record(parsed.GetValue(record)!));
             var body = new ParkBody(topic, partition, offset, parsed.GetValue(dlq), parsed.GetValue(earlier), parsed.GetValue(region));
-            var path = GroupCommands.PathOf(group, parsed.GetValue(tenant), "/park");
-            var (result, code) = await client.PostAsync(path, body, GroupJson.Default.ParkBody, GroupJson.Default.ParkResult, cancel).ConfigureAwait(false);
+            var (result, code) = await client.SendAsync(GroupCalls.Park(group, parsed.GetValue(tenant), body), cancel)
+                .ConfigureAwait(false);
             GroupCommands.Print(parsed, result, GroupJson.Default.ParkResult, ["RECORD", "DEAD LETTER", "STATE"], result.Records.Select(parked => new[]
             {
                 $"{topic}:{partition}:{parked.Offset}", $"{result.DeadLetterTopic}:{parked.DeadLetterPartition}:{parked.DeadLetterOffset}", parked.IsNew ? "parked" : "parked before",

@@ -25,11 +25,6 @@ internal static class GroupCommands
 
     public static Option<string?> TenantOption() => new("--tenant") { Description = "The tenant that owns the group (default: demo)" };
 
-    /// <summary>The path of a group, or of something below it.</summary>
-    public static string PathOf(string name, string? tenant, string below = "") => name is "" or "." or ".."
-        ? throw new CliException($"'{name}' cannot be part of a URL; use Kafka's own tools for this group", ExitCode.Usage)
-        : ControlClient.OfTenant($"/v1/groups/{Uri.EscapeDataString(name)}{below}", tenant);
-
     /// <summary>Prints a table whose cells may have text that clients have chosen.</summary>
     public static void Print<T>(ParseResult parsed, T value, System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type, string[] columns, IEnumerable<string[]> rows) =>
         Output.Print(value, type, CommandTree.FormatOf(parsed), columns, rows, parsed.InvocationConfiguration.Output);
@@ -50,7 +45,7 @@ internal static class GroupCommands
         all.Aliases.Add("get");
         return all.Does(async (client, parsed, format, cancel) =>
         {
-            var (list, code) = await client.GetAsync(ControlClient.OfTenant("/v1/groups?lag=true", parsed.GetValue(tenant)), GroupJson.Default.GroupList, cancel).ConfigureAwait(false);
+            var (list, code) = await client.SendAsync(GroupCalls.List(parsed.GetValue(tenant), lag: true), cancel).ConfigureAwait(false);
             Print(parsed, list, GroupJson.Default.GroupList, ["TENANT", "GROUP", "REGION", "STATE", "MEMBERS", "LAG", "SECONDS", "STATUS", "TYPE"],
                 list.Groups.SelectMany(g => g.Regions.Select(r => (string[])
                 [
@@ -70,7 +65,8 @@ internal static class GroupCommands
         describe.Aliases.Add("show");
         return describe.Does(async (client, parsed, format, cancel) =>
         {
-            var (list, code) = await client.GetAsync(PathOf(parsed.GetValue(name)!, parsed.GetValue(tenant), "?lag=true"), GroupJson.Default.GroupList, cancel).ConfigureAwait(false);
+            var call = GroupCalls.Describe(parsed.GetValue(name)!, parsed.GetValue(tenant), lag: true);
+            var (list, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             var rows = list.Groups.SelectMany(g => g.Regions).SelectMany(r => r.AllPartitions().Select(p => (r.Region, At: p)))
                 .OrderBy(row => row.At.Topic, StringComparer.Ordinal).ThenBy(row => row.At.Partition);
             Print(parsed, list, GroupJson.Default.GroupList, ["TOPIC", "PARTITION", "REGION", "POSITION", "END", "LAG", "SECONDS", "CATCH-UP", "RETENTION", "STATUS"],
@@ -95,16 +91,15 @@ internal static class GroupCommands
         return new Command("limits", "Shows or sets the lag above which the alerts for a group fire, in all regions") { name, tenant, records, seconds }.Does(async (client, parsed, format, cancel) =>
         {
             var (group, whose) = (parsed.GetValue(name)!, parsed.GetValue(tenant));
-            var path = PathOf(group, whose, "/limits");
-            var (limits, code) = await client.GetAsync(path, GroupJson.Default.GroupLimits, cancel).ConfigureAwait(false);
+            var (limits, code) = await client.SendAsync(GroupCalls.Limits(group, whose), cancel).ConfigureAwait(false);
             var wanted = new GroupLimits(LimitOf(parsed, records, limits.Records, isTime: false), LimitOf(parsed, seconds, limits.Seconds, isTime: true));
             if (wanted != limits)
             {
-                (limits, code) = await client.PostAsync(path, wanted, GroupJson.Default.GroupLimits, GroupJson.Default.GroupLimits, cancel).ConfigureAwait(false);
+                (limits, code) = await client.SendAsync(GroupCalls.SetLimits(group, whose, wanted), cancel).ConfigureAwait(false);
             }
 
             Print(parsed, limits, GroupJson.Default.GroupLimits, ["GROUP", "RECORDS", "SECONDS"], [[group, limits.Records is { } r ? $"{r}" : NoLimit, limits.Seconds is { } s ? $"{s}" : NoLimit]]);
-            var (known, _) = await client.GetAsync(ControlClient.OfTenant("/v1/groups", whose), GroupJson.Default.GroupList, cancel).ConfigureAwait(false);
+            var (known, _) = await client.SendAsync(GroupCalls.List(whose), cancel).ConfigureAwait(false);
             Say(parsed, known.Groups.Any(other => other.Name == group) ? [] : [$"No region reports a group {group} now. The limits apply when it exists."]);
             return code;
         });

@@ -16,8 +16,7 @@ internal static class LinkCommands
             {
                 var (name, whose) = (parsed.GetValue(topic), parsed.GetValue(tenant));
                 var isByTopic = parsed.GetValue(partitions) || name is not null;
-                var path = $"/v1/mirrors/processes?topics={(isByTopic ? "true" : "false")}{Filter("topic", name)}{Filter("tenant", whose)}";
-                var (list, code) = await client.GetAsync(path, LinkJson.Default.LinkProcessList, cancel).ConfigureAwait(false);
+                var (list, code) = await client.SendAsync(MirrorCalls.Processes(whose, isByTopic, name), cancel).ConfigureAwait(false);
                 if (name is not null && list.Processes.All(static process => process.Sends + process.Receives == 0))
                 {
                     throw new CliException($"there is no mirrored topic {name}", ExitCode.NotFound);
@@ -42,7 +41,7 @@ internal static class LinkCommands
             .Does(async (client, parsed, format, cancel) =>
             {
                 var body = new SetLinkLimitBody(parsed.GetValue(from), parsed.GetValue(to), parsed.GetValue(rate));
-                var (limits, code) = await client.PostAsync("/v1/mirrors/limits", body, LinkJson.Default.SetLinkLimitBody, LinkJson.Default.LinkLimitList, cancel).ConfigureAwait(false);
+                var (limits, code) = await client.SendAsync(MirrorCalls.SetLimit(body), cancel).ConfigureAwait(false);
                 Print(limits, parsed, format);
                 return code;
             });
@@ -50,12 +49,10 @@ internal static class LinkCommands
 
     public static Command BuildLimits() => new Command("limits", "The bandwidth limits between regions").Does(async (client, parsed, format, cancel) =>
     {
-        var (limits, code) = await client.GetAsync("/v1/mirrors/limits", LinkJson.Default.LinkLimitList, cancel).ConfigureAwait(false);
+        var (limits, code) = await client.SendAsync(MirrorCalls.Limits(), cancel).ConfigureAwait(false);
         Print(limits, parsed, format);
         return code;
     });
-
-    private static string Filter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
 
     private static void Print(LinkLimitList limits, ParseResult parsed, string format)
     {

@@ -15,19 +15,8 @@ internal static class MirrorCommands
         status.Aliases.Add("list");
         status.Does(async (client, parsed, format, cancel) =>
         {
-            var query = new List<string>();
-            if (parsed.GetValue(topic) is { } name)
-            {
-                query.Add($"topic={Uri.EscapeDataString(name)}");
-            }
-
-            if (parsed.GetValue(tenant) is { } whose)
-            {
-                query.Add($"tenant={Uri.EscapeDataString(whose)}");
-            }
-
-            var path = query.Count == 0 ? "/v1/mirrors" : $"/v1/mirrors?{string.Join('&', query)}";
-            var (mirrors, code) = await client.GetAsync(path, ControlJson.Default.MirrorList, cancel).ConfigureAwait(false);
+            var call = MirrorCalls.List(parsed.GetValue(tenant), parsed.GetValue(topic));
+            var (mirrors, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             if (mirrors.Mirrors.Length == 0 && parsed.GetValue(topic) is { } missing
                 && !await IsMirroredAsync(client, missing, parsed.GetValue(tenant), cancel).ConfigureAwait(false))
             {
@@ -53,8 +42,7 @@ internal static class MirrorCommands
     /// <summary>Whether the topic has mirrors, even if no region reports on them.</summary>
     private static async Task<bool> IsMirroredAsync(ControlClient client, string topic, string? tenant, CancellationToken cancel)
     {
-        var path = ControlClient.OfTenant("/v1/topics", tenant);
-        var (topics, _) = await client.GetAsync(path, ControlJson.Default.TopicList, cancel).ConfigureAwait(false);
+        var (topics, _) = await client.SendAsync(TopicCalls.List(tenant), cancel).ConfigureAwait(false);
         return topics.Topics.Any(t => t.Name == topic && t.Mirrors.Length > 0);
     }
 }

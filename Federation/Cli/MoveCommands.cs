@@ -14,9 +14,6 @@ internal static class MoveCommands
         Description = "Also send the region's running applications to other regions, until `fed clients switch --back --from REGION`",
     };
 
-    /// <summary>With the evidence for the offsets that may be missing.</summary>
-    private const string MovesPath = "/v1/moves?evidence=true";
-
     /// <summary>`fed topic move`.</summary>
     public static Command BuildMove()
     {
@@ -38,10 +35,10 @@ internal static class MoveCommands
                 var cancelled = new List<MoveResource>();
                 foreach (var topic in topics)
                 {
-                    var path = ControlClient.OfTenant($"/v1/moves/{Uri.EscapeDataString(topic)}", parsed.GetValue(tenant));
                     try
                     {
-                        var (moves, result) = await client.DeleteAsync(path, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
+                        var (moves, result) = await client.SendAsync(MoveCalls.Cancel(topic, parsed.GetValue(tenant)), cancel)
+                            .ConfigureAwait(false);
                         code = code == ExitCode.Ok ? result : code;
                         cancelled.AddRange(moves.Moves);
                         Output.Say($"the move of {topic} is cancelled");
@@ -102,7 +99,7 @@ internal static class MoveCommands
     internal static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
     {
         await Differences.OfMoveAsync(client, body, cancel).ConfigureAwait(false);
-        var (moves, code) = await client.PostAsync($"{MovesPath}&staying=true", body, MoveJson.Default.MoveBody, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
+        var (moves, code) = await client.SendAsync(MoveCalls.Begin(body), cancel).ConfigureAwait(false);
         Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
         Explain(moves);
         foreach (var topic in moves.Staying ?? [])
@@ -124,8 +121,8 @@ internal static class MoveCommands
             }
             .Does(async (client, parsed, format, cancel) =>
             {
-                var path = ControlClient.OfTenant(MovesPath, parsed.GetValue(tenant));
-                var (moves, code) = await client.GetAsync(path, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
+                var (moves, code) = await client.SendAsync(MoveCalls.List(parsed.GetValue(tenant), evidence: true), cancel)
+                    .ConfigureAwait(false);
                 Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
                 Output.SayIfEmpty(parsed, moves.Moves, "No home is moving, and no topic got its home by a failover.");
                 Explain(moves);
@@ -154,8 +151,8 @@ internal static class MoveCommands
             .Does(async (client, parsed, format, cancel) =>
             {
                 var (topic, lost) = (parsed.GetValue(name)!, parsed.GetValue(region)!);
-                var path = ControlClient.OfTenant($"/v1/moves/{Uri.EscapeDataString(topic)}/losses/{Uri.EscapeDataString(lost)}", parsed.GetValue(tenant));
-                var (moves, code) = await client.DeleteAsync(path, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
+                var (moves, code) = await client.SendAsync(MoveCalls.CloseLoss(topic, lost, parsed.GetValue(tenant)), cancel)
+                    .ConfigureAwait(false);
                 Output.Say($"the loss report of {topic} about {lost} is closed");
                 if (format == Output.Json)
                 {

@@ -18,10 +18,8 @@ internal static class PlanCommand
         return new Command("plan", "Shows what a failover would do now: missing records, groups that read records again, clients to restart. Changes nothing.") { region, cluster, to }
             .Does(async (client, parsed, format, cancel) =>
             {
-                var target = parsed.GetValue(to) is { } home ? $"&to={Uri.EscapeDataString(home)}" : "";
-                var path = $"/v1/moves/plan?region={Uri.EscapeDataString(parsed.GetValue(region)!)}{target}"
-                    + (parsed.GetValue(cluster) is { } lost ? $"&cluster={Uri.EscapeDataString(lost)}" : "");
-                var (plan, code) = await client.GetAsync(path, MoveJson.Default.FailoverPlan, cancel).ConfigureAwait(false);
+                var call = MoveCalls.Plan(parsed.GetValue(region), parsed.GetValue(to), parsed.GetValue(cluster));
+                var (plan, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 Output.Print(plan, MoveJson.Default.FailoverPlan, format, Columns, plan.Topics.Select(Row));
                 Output.SayIfEmpty(parsed, plan.Topics, $"No topic has its home in {parsed.GetValue(cluster) ?? plan.Region}: a failover would change nothing.");
                 Explain(plan);

@@ -31,7 +31,7 @@ internal static class QuotaCommands
                 _ => throw new CliException("write TENANT --principal PRINCIPAL [--client-id CLIENT], or TENANT/APPLICATION/CLIENT without these options", ExitCode.Usage),
             };
             var body = new SetQuotasBody { Tenant = target.Tenant, Application = target.Application, Client = target.Client, Limits = Read(parsed.GetValue(limits)!) };
-            var (quotas, code) = await client.PostAsync("/v1/quotas", body, ControlJson.Default.SetQuotasBody, ControlJson.Default.QuotaList, cancel).ConfigureAwait(false);
+            var (quotas, code) = await client.SendAsync(QuotaCalls.Set(body), cancel).ConfigureAwait(false);
             Print(quotas, format);
             if (target.Client is not null && parsed.GetValue(clientId) is null)
             {
@@ -45,7 +45,7 @@ internal static class QuotaCommands
 
     /// <summary>The principals that have a credential of the tenant, or have used it.</summary>
     private static async Task<string[]> PrincipalsAsync(ControlClient client, string name, CancellationToken cancel) =>
-        await client.TryGetAsync(TenantCommands.WithUses(name), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false) is { } tenant
+        await client.TryGetAsync(TenantCalls.Describe(name, uses: true), cancel).ConfigureAwait(false) is { } tenant
             ? [.. tenant.Credentials.Select(static credential => credential.Principal), .. (tenant.Uses?.Principals ?? []).Select(static use => WithoutUser(use.Principal))]
             : [];
 
@@ -57,7 +57,7 @@ internal static class QuotaCommands
         return new Command("capacity", "Sets what all tenants together may use in each region. If they need more, each tenant gets the same percentage of its quota") { limits }.Does(async (client, parsed, format, cancel) =>
         {
             var body = new SetQuotasBody { Limits = Read(parsed.GetValue(limits)!) };
-            var (quotas, code) = await client.PostAsync("/v1/quotas/capacity", body, ControlJson.Default.SetQuotasBody, ControlJson.Default.QuotaList, cancel).ConfigureAwait(false);
+            var (quotas, code) = await client.SendAsync(QuotaCalls.SetCapacity(body), cancel).ConfigureAwait(false);
             Print(quotas, format);
             return code;
         });
@@ -81,8 +81,7 @@ internal static class QuotaCommands
         var tenant = new Argument<string?>("TENANT") { Description = "The tenant (default: all tenants)", Arity = ArgumentArity.ZeroOrOne };
         return new Command("show", "The limits that are set") { tenant }.Does(async (client, parsed, format, cancel) =>
         {
-            var path = ControlClient.OfTenant("/v1/quotas", parsed.GetValue(tenant));
-            var (quotas, code) = await client.GetAsync(path, ControlJson.Default.QuotaList, cancel).ConfigureAwait(false);
+            var (quotas, code) = await client.SendAsync(QuotaCalls.List(parsed.GetValue(tenant)), cancel).ConfigureAwait(false);
             Print(quotas, format);
             Output.SayIfEmpty(parsed, quotas.Quotas, "No limits are set. `fed quota set TENANT produce=10MB/s` sets one.");
             return code;
@@ -95,7 +94,7 @@ internal static class QuotaCommands
         return new Command("why", "What a tenant uses of its limits in each region, and which limit slows its clients down") { tenant }.Does(async (client, parsed, format, cancel) =>
         {
             var name = parsed.GetValue(tenant)!;
-            var (usage, code) = await client.GetAsync($"/v1/quotas/usage?tenant={Uri.EscapeDataString(name)}&regions=true", ControlJson.Default.QuotaUsageList, cancel).ConfigureAwait(false);
+            var (usage, code) = await client.SendAsync(QuotaCalls.Usage(name), cancel).ConfigureAwait(false);
             Output.Print(usage, ControlJson.Default.QuotaUsageList, format,
                 ["FOR", "WHAT", "LIMIT", "REGION", "USED", "THROTTLED", "NOW"],
                 WithTotals(usage.Usage).Select(static u => new[]

@@ -12,7 +12,7 @@ internal static class RegionCommands
         list.Aliases.Add("get");
         list.Does(async (client, _, format, cancel) =>
         {
-            var (regions, code) = await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+            var (regions, code) = await client.SendAsync(RegionCalls.List(), cancel).ConfigureAwait(false);
             Output.Print(regions, ControlJson.Default.RegionList, format,
                 ["REGION", "KAFKA", "BROKER", "HTTP", "STATE"],
                 regions.Regions.Select(r => new[] { r.Name, r.Kafka, r.Broker, r.Http, r.Ready ? "ready" : "degraded" }));
@@ -26,7 +26,7 @@ internal static class RegionCommands
     private static Command BuildNodes() =>
         new Command("nodes", "The processes of all regions, with the addresses that they have announced").Does(async (client, _, format, cancel) =>
         {
-            var (nodes, code) = await client.GetAsync("/v1/nodes", ControlJson.Default.NodeList, cancel).ConfigureAwait(false);
+            var (nodes, code) = await client.SendAsync(RegionCalls.Nodes(), cancel).ConfigureAwait(false);
             Output.Print(nodes, ControlJson.Default.NodeList, format,
                 ["REGION", "NODE", "ADDRESSES", "ACTIVE"],
                 nodes.Nodes.Select(static n => new[] { n.Region, n.Name, AddressesOf(n), string.Join(' ', n.Active ?? []) }));
@@ -41,8 +41,7 @@ internal static class RegionCommands
             .Does(async (client, parsed, format, cancel) =>
             {
                 var (where, name) = (parsed.GetValue(region)!, parsed.GetValue(node)!);
-                var path = $"/v1/nodes/{Uri.EscapeDataString(where)}/{Uri.EscapeDataString(name)}";
-                var (left, code) = await client.DeleteAsync(path, ControlJson.Default.NodeList, cancel).ConfigureAwait(false);
+                var (left, code) = await client.SendAsync(RegionCalls.ForgetNode(where, name), cancel).ConfigureAwait(false);
                 if (format == Output.Json)
                 {
                     Output.PrintJson(left, ControlJson.Default.NodeList, parsed.InvocationConfiguration.Output);

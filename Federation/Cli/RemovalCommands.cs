@@ -13,12 +13,15 @@ internal static class RemovalCommands
         {
             NoWayBack.Option,
         },
-        "mirrors",
+        static (parsed, topic, region, tenant) => RemovalCalls.Mirror(topic, region, tenant, parsed.GetValue(NoWayBack.Option)),
         "the mirror there");
 
     /// <summary>`fed topic remove-region`.</summary>
     public static Command BuildWriter() => OfTopic(
-        new("remove-region", "Ends a region's writes to an active-active topic: its clients then use the topic of another region. Deletes no record"), "writers", deleted: null);
+        new("remove-region", "Ends a region's writes to an active-active topic: its clients then use the topic of another region. "
+            + "Deletes no record"),
+        static (_, topic, region, tenant) => RemovalCalls.Writer(topic, region, tenant),
+        deleted: null);
 
     /// <summary>`fed tenant remove-region`.</summary>
     public static Command BuildTenantRegion()
@@ -27,7 +30,7 @@ internal static class RemovalCommands
         var loss = new Option<bool>("--accept-loss") { Description = "Continue if the region does not answer, although clients may have created topics there" };
         return Removes(
             new("remove-region", "Refuses a tenant's clients in a region, and removes its mirrors there") { tenant, region, loss },
-            parsed => (PathOf(parsed.GetValue(tenant)!, parsed.GetValue(region)!), QueryOf(parsed.GetValue(loss))),
+            parsed => RemovalCalls.TenantRegion(parsed.GetValue(tenant)!, parsed.GetValue(region)!, parsed.GetValue(loss)),
             "the tenant's mirrors there");
     }
 
@@ -37,7 +40,8 @@ internal static class RemovalCommands
         var (tenant, region) = (new Argument<string>("name") { Description = "The tenant" }, RegionOption());
         return new Command("add-region", "Lets a tenant's clients connect in another region") { tenant, region }.Does(async (client, parsed, format, cancel) =>
         {
-            var (changed, code) = await client.PostAsync(PathOf(parsed.GetValue(tenant)!, parsed.GetValue(region)!), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+            var call = TenantCalls.AddRegion(parsed.GetValue(tenant)!, parsed.GetValue(region)!);
+            var (changed, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Output.Print(changed, TenantJson.Default.TenantResource, format, ["FIELD", "VALUE"], TenantCommands.Fields(changed));
             Output.Say($"`fed topic alter TOPIC --tenant {changed.Name} --mirror {parsed.GetValue(region)}` gives the region a mirror of a topic");
             return code;
@@ -51,7 +55,7 @@ internal static class RemovalCommands
         var loss = new Option<bool>("--accept-loss") { Description = "If the region does not answer, it is lost for good, with the records that only it has" };
         return Removes(
             new("remove", "Removes a region with its mirrors from the federation. Its processes stop, and its control nodes lose their votes") { region, loss },
-            parsed => (PathOf(parsed.GetValue(region)!), QueryOf(parsed.GetValue(loss))),
+            parsed => RemovalCalls.Region(parsed.GetValue(region)!, parsed.GetValue(loss)),
             "the region");
     }
 
@@ -62,7 +66,7 @@ internal static class RemovalCommands
         return new Command("add", "Lets a removed region join again, or undoes a removal that is not finished. A new region needs no command") { region }.Does(async (client, parsed, format, cancel) =>
         {
             var name = parsed.GetValue(region)!;
-            var (regions, code) = await client.PostAsync(PathOf(name), ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+            var (regions, code) = await client.SendAsync(RegionCalls.Add(name), cancel).ConfigureAwait(false);
             if (format == Output.Json)
             {
                 Output.PrintJson(regions, ControlJson.Default.RegionList, parsed.InvocationConfiguration.Output);
@@ -73,7 +77,8 @@ internal static class RemovalCommands
         });
     }
 
-    private static Command OfTopic(Command command, string kind, string? deleted)
+    private static Command OfTopic(
+        Command command, Func<ParseResult, string, string, string?, ControlCall<RemovalResource>> removal, string? deleted)
     {
         var (topic, region) = (new Argument<string>("topic") { Description = "The topic" }, RegionOption());
         var tenant = new Option<string?>("--tenant") { Description = "The tenant that owns the topic (default: demo)" };
@@ -82,7 +87,7 @@ internal static class RemovalCommands
         command.Add(tenant);
         return Removes(
             command,
-            parsed => ($"/v1/topics/{Uri.EscapeDataString(parsed.GetValue(topic)!)}/{kind}/{Uri.EscapeDataString(parsed.GetValue(region)!)}", ControlClient.OfTenant("", parsed.GetValue(tenant))),
+            parsed => removal(parsed, parsed.GetValue(topic)!, parsed.GetValue(region)!, parsed.GetValue(tenant)),
             deleted,
             deleted is null ? null : (client, parsed, cancel) => Clients.SwitchRun.WarnOfRulesAsync(
                 client, parsed.GetValue(tenant), parsed.GetValue(region)!, parsed.InvocationConfiguration.Error, cancel));
@@ -91,7 +96,7 @@ internal static class RemovalCommands
     /// <summary>Sets the action: shows the plan, asks, and removes.</summary>
     /// <param name="deleted">What the question names; null if the command deletes nothing, and does not ask.</param>
     private static Command Removes(
-        Command command, Func<ParseResult, (string Path, string Query)> target, string? deleted,
+        Command command, Func<ParseResult, ControlCall<RemovalResource>> target, string? deleted,
         Func<ControlClient, ParseResult, CancellationToken, Task>? warn = null)
     {
         var (dryRun, yes) = (new Option<bool>("--dry-run") { Description = "Only show the steps" }, new Option<bool>("--yes") { Description = "Do not ask" });
@@ -104,11 +109,10 @@ internal static class RemovalCommands
         return command.Does(async (client, parsed, format, cancel) =>
         {
             await (warn?.Invoke(client, parsed, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
-            var (path, query) = target(parsed);
-            query = NoWayBack.AddTo(query, parsed);
+            var call = target(parsed);
             if (parsed.GetValue(dryRun) || (deleted is not null && !parsed.GetValue(yes)))
             {
-                var (plan, _) = await client.GetAsync($"{path}/removal{query}", RemovalJson.Default.RemovalResource, cancel).ConfigureAwait(false);
+                var (plan, _) = await client.SendAsync(RemovalCalls.PlanOf(call), cancel).ConfigureAwait(false);
                 var isLast = parsed.GetValue(dryRun) || plan.Steps.Length == 0;
                 Print(plan, isLast ? format : Output.Table, isLast ? Console.Out : Console.Error);
                 if (isLast || !TopicCommands.IsSure(plan.Region, "remove", deleted!))
@@ -117,7 +121,7 @@ internal static class RemovalCommands
                 }
             }
 
-            var (removal, code) = await client.DeleteAsync(path + query, RemovalJson.Default.RemovalResource, cancel).ConfigureAwait(false);
+            var (removal, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Print(removal, format, Console.Out);
             var isOfRegion = removal.Steps.Any(static step => step.Action == "remove region");
             if (removal.Unfinished is { } why)
@@ -147,10 +151,4 @@ internal static class RemovalCommands
     private static Option<string> RegionOption() => new("--region") { Description = "The region", Required = true, CustomParser = RegionNames.Read };
 
     private static Argument<string> RegionArgument() => new("region") { Description = "The region", CustomParser = RegionNames.Read };
-
-    private static string PathOf(string region) => $"/v1/regions/{Uri.EscapeDataString(region)}";
-
-    private static string PathOf(string tenant, string region) => $"{TenantCommands.PathOf(tenant)}/regions/{Uri.EscapeDataString(region)}";
-
-    private static string QueryOf(bool acceptsLoss) => acceptsLoss ? "?acceptLoss=true" : "";
 }

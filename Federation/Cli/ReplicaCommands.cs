@@ -45,8 +45,7 @@ internal static class ReplicaCommands
             var code = await RunAsync(client, parsed, new MoveReplicasBody { Without = parsed.GetValue(without) }, cluster, format, cancel).ConfigureAwait(false);
             if (minimum is not null && !parsed.GetValue(DryRun))
             {
-                await client.PostAsync(ClusterCommands.OnCluster($"/v1/cluster/min-insync-replicas?value={minimum}", cluster), ClusterJson.Default.ClusterResource, cancel)
-                    .ConfigureAwait(false);
+                await client.SendAsync(ClusterCalls.SetMinInSync(minimum.Value, cluster), cancel).ConfigureAwait(false);
                 Output.Say($"Writes with acks=all wait for {minimum} replicas, unless their topic has a min.insync.replicas of its own.");
             }
 
@@ -99,12 +98,13 @@ internal static class ReplicaCommands
 
     private static async Task<int> RunAsync(ControlClient client, ParseResult parsed, MoveReplicasBody body, string? cluster, string format, CancellationToken cancel)
     {
-        var selection = body.Topic is not { } topic ? "" : $"?topic={Uri.EscapeDataString(topic)}{(body.Tenant is { } tenant ? $"&tenant={Uri.EscapeDataString(tenant)}" : "")}";
-        selection = ClusterCommands.OnCluster(selection, cluster);
+        var tenant = body.Topic is null ? null : body.Tenant;
+        var describe = ClusterCalls.Describe(body.Topic, tenant, cluster);
         var to = parsed.InvocationConfiguration.Output;
         if (parsed.GetValue(Cancel))
         {
-            var (cancelled, _) = await client.DeleteAsync($"/v1/cluster/moves{selection}", ClusterJson.Default.ReplicaMoveList, cancel).ConfigureAwait(false);
+            var (cancelled, _) = await client.SendAsync(ClusterCalls.CancelMoves(body.Topic, tenant, cluster), cancel)
+                .ConfigureAwait(false);
             Print(cancelled, format, to);
             Output.Say($"{cancelled.Moves.Length} moves are cancelled");
             return ExitCode.Ok;
@@ -128,7 +128,7 @@ internal static class ReplicaCommands
 
         for (var moved = 0; planned.Moves.Length > 0;)
         {
-            await UntilMovedAsync(client, selection, planned, moved, cancel).ConfigureAwait(false);
+            await UntilMovedAsync(client, describe, planned, moved, cancel).ConfigureAwait(false);
             if (planned.Begun is not { } begun)
             {
                 break;
@@ -144,7 +144,7 @@ internal static class ReplicaCommands
             planned = await BeginAsync(client, body, cluster, cancel).ConfigureAwait(false);
         }
 
-        await client.PostAsync($"/v1/cluster/leaders{selection}", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
+        await client.SendAsync(ClusterCalls.ElectLeaders(body.Topic, tenant, cluster), cancel).ConfigureAwait(false);
         Output.Say(planned.Brokers is null
             ? "Replicas and leaders are evenly spread."
             : "Replicas and leaders are evenly spread, as far as racks and the sizes of partitions allow.");
@@ -162,18 +162,16 @@ internal static class ReplicaCommands
 
     /// <summary>Begins the moves, but not so many that the cluster takes too long to accept them.</summary>
     private static async Task<ReplicaMoveList> BeginAsync(ControlClient client, MoveReplicasBody body, string? cluster, CancellationToken cancel) =>
-        (await client.PostAsync(
-            ClusterCommands.OnCluster($"/v1/cluster/moves?atMost={MovesAtOnce}", cluster), body, ClusterJson.Default.MoveReplicasBody, ClusterJson.Default.ReplicaMoveList, cancel)
-            .ConfigureAwait(false)).Value;
+        (await client.SendAsync(ClusterCalls.MoveReplicas(body, MovesAtOnce, cluster), cancel).ConfigureAwait(false)).Value;
 
     /// <summary>Prints the progress until the moves that have begun are done. That takes as long as copying the replicas.</summary>
     /// <param name="before">How many partitions had moved before.</param>
-    /// <param name="selection">The parameters that select the cluster.</param>
-    private static async Task UntilMovedAsync(ControlClient client, string selection, ReplicaMoveList planned, int before, CancellationToken cancel)
+    private static async Task UntilMovedAsync(
+        ControlClient client, ControlCall<ClusterResource> describe, ReplicaMoveList planned, int before, CancellationToken cancel)
     {
         var said = "";
         var begun = planned.Begun ?? planned.Moves.Length;
-        while (await MovesAsync(client, selection, cancel).ConfigureAwait(false) is { } moves)
+        while (await MovesAsync(client, describe, cancel).ConfigureAwait(false) is { } moves)
         {
             var progress = $"{before + begun - moves.Length} of {before + planned.Moves.Length} partitions have moved"
                 + (planned.Begun is null ? $", {Left(moves)}" : "");
@@ -188,13 +186,14 @@ internal static class ReplicaCommands
     }
 
     /// <summary>The moves in progress; null if there are none. A cluster that moves many replicas may not always answer in time.</summary>
-    private static async Task<ReplicaMove[]?> MovesAsync(ControlClient client, string selection, CancellationToken cancel)
+    private static async Task<ReplicaMove[]?> MovesAsync(
+        ControlClient client, ControlCall<ClusterResource> describe, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return (await client.GetAsync($"/v1/cluster{selection}", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false)).Value.Moves;
+                return (await client.SendAsync(describe, cancel).ConfigureAwait(false)).Value.Moves;
             }
             catch (CliException e) when (e.ExitCode == ExitCode.Unreachable && attempt < MaxAttempts)
             {

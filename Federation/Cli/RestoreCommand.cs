@@ -24,7 +24,7 @@ internal static class RestoreCommand
                 Topics = parsed.GetValue(topics), Tenant = parsed.GetValue(tenant), Cluster = parsed.GetValue(ClusterCommands.Cluster),
                 DryRun = isList || parsed.GetValue(dryRun), TakeOver = parsed.GetValue(takeOver),
             };
-            var (report, code) = await client.PostAsync("/v1/restore", body, RestoreJson.Default.RestoreBody, RestoreJson.Default.RestoreReport, cancel).ConfigureAwait(false);
+            var (report, code) = await client.SendAsync(ClusterCalls.Restore(body), cancel).ConfigureAwait(false);
             var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
             if (isList)
             {

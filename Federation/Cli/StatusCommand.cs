@@ -30,7 +30,7 @@ internal static class StatusCommand
                 return ExitCode.Ok;
             }
 
-            var (status, code) = await client.GetAsync("/v1/status", StatusJson.Default.StatusResource, cancel).ConfigureAwait(false);
+            var (status, code) = await client.SendAsync(RegionCalls.Status(), cancel).ConfigureAwait(false);
             if (parsed.GetValue(Check) && (status.Advice.Count > 0 || status.Regions.Any(static region => region.State != "ready")))
             {
                 code = ExitCode.Unhealthy;

@@ -24,7 +24,7 @@ internal sealed class TopicAdoptions(ControlClient client, CreateTopicBody wante
     public async Task<int> RunAsync(ParseResult parsed, string format, CancellationToken cancel)
     {
         var messages = parsed.InvocationConfiguration.Error;
-        var (list, _) = await client.GetAsync(ControlClient.OfTenant("/v1/topics?local=true", _tenant), ControlJson.Default.TopicList, cancel).ConfigureAwait(false);
+        var (list, _) = await client.SendAsync(TopicCalls.List(_tenant, local: true), cancel).ConfigureAwait(false);
         var (federated, local) = (list.Topics.ToDictionary(static topic => topic.Name), (list.Local ?? []).ToLookup(static topic => topic.Name, static topic => topic.Region));
         var silent = (list.Unreachable ?? []).Where(region => region.Region == (wanted.Home ?? region.Region)).ToList();
         silent.ForEach(region => messages.WriteLine($"fed: the topics of {region.Region} are left out: {region.Reason}"));
@@ -93,7 +93,7 @@ internal sealed class TopicAdoptions(ControlClient client, CreateTopicBody wante
             throw new CliException($"{taken} has another topic with this name, so it cannot have the mirror: delete that one first", ExitCode.Conflict);
         }
 
-        var (topic, code) = await client.PostAsync("/v1/topics", wanted with { Name = name, Home = home }, ControlJson.Default.CreateTopicBody, ControlJson.Default.TopicResource, cancel)
+        var (topic, code) = await client.SendAsync(TopicCalls.Create(wanted with { Name = name, Home = home }), cancel)
             .ConfigureAwait(false);
         return (new(name, wanted.DryRun ? "to-adopt" : "adopted", topic, null), code);
     }
@@ -112,8 +112,8 @@ internal sealed class TopicAdoptions(ControlClient client, CreateTopicBody wante
             return (new(topic.Name, "to-mirror", topic with { Mirrors = [.. topic.Mirrors, .. missing] }, null), ExitCode.Ok);
         }
 
-        var path = ControlClient.OfTenant($"/v1/topics/{Uri.EscapeDataString(topic.Name)}", _tenant);
-        var (altered, code) = await client.PatchAsync(path, new() { Mirrors = missing }, ControlJson.Default.AlterTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
+        var (altered, code) = await client.SendAsync(TopicCalls.Alter(topic.Name, _tenant, new() { Mirrors = missing }), cancel)
+            .ConfigureAwait(false);
         return (new(topic.Name, "mirrored", altered, null), code);
     }
 }

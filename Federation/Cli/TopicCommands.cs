@@ -82,7 +82,7 @@ internal static class TopicCommands
                     return await new TopicAdoptions(client, body).RunAsync(parsed, format, cancel).ConfigureAwait(false);
                 }
 
-                var (made, code) = await client.PostAsync("/v1/topics", body, ControlJson.Default.CreateTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
+                var (made, code) = await client.SendAsync(TopicCalls.Create(body), cancel).ConfigureAwait(false);
                 return Print(parsed, made, code, format);
             });
     }
@@ -119,8 +119,8 @@ internal static class TopicCommands
                 }
 
                 await Differences.OfMirrorsAsync(client, parsed.GetValue(Tenant), body.ActiveActive ?? body.Mirrors, cancel).ConfigureAwait(false);
-                var (topic, code) = await client.PatchAsync(
-                    PathOf(parsed), body, ControlJson.Default.AlterTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
+                var call = TopicCalls.Alter(parsed.GetValue(Name)!, parsed.GetValue(Tenant), body);
+                var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 Print(parsed, topic, code, format);
                 if (body.Configs is not null && code == ExitCode.Partial)
                 {
@@ -188,8 +188,8 @@ internal static class TopicCommands
         list.Aliases.Add("get");
         return list.Does(async (client, parsed, format, cancel) =>
         {
-            var path = ControlClient.OfTenant(parsed.GetValue(federated) ? "/v1/topics" : "/v1/topics?local=true", parsed.GetValue(Tenant));
-            var (topics, code) = await client.GetAsync(path, ControlJson.Default.TopicList, cancel).ConfigureAwait(false);
+            var call = TopicCalls.List(parsed.GetValue(Tenant), local: !parsed.GetValue(federated));
+            var (topics, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             PrintTable(topics, ControlJson.Default.TopicList, [.. topics.Topics, .. (topics.Local ?? []).Select(RowOf)], format);
             Output.SayIfEmpty(
                 parsed,
@@ -215,7 +215,8 @@ internal static class TopicCommands
         describe.Aliases.Add("show");
         return describe.Does(async (client, parsed, format, cancel) =>
         {
-            var (topic, code) = await client.GetAsync(PathOf(parsed), ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
+            var call = TopicCalls.Describe(parsed.GetValue(Name)!, parsed.GetValue(Tenant));
+            var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
 
             // Scripts may expect only the topic's line, as in the first release.
             var partitions = format == Output.Table && !Output.IsTerminal(Console.Out) ? null : await PartitionsAsync(client, parsed, cancel).ConfigureAwait(false);
@@ -251,8 +252,7 @@ internal static class TopicCommands
         foreach (var part in (topic.RegionalTopics ?? [topic]).Where(static part => part.Configs.Any(
             static setting => setting is { Key: "remote.storage.enable", Value: "true" } || setting.Key.StartsWith("local.retention.", StringComparison.Ordinal))))
         {
-            var path = ControlClient.OfTenant($"/v1/traffic/topics/{Uri.EscapeDataString(part.Name)}", part.Tenant);
-            var measured = await client.TryGetAsync(path, TrafficJson.Default.TopicTrafficDetails, cancel).ConfigureAwait(false);
+            var measured = await client.TryGetAsync(TrafficCalls.Topic(part.Name, part.Tenant), cancel).ConfigureAwait(false);
             await to.WriteLineAsync($"Storage{(topic.RegionalTopics is null ? "" : $" of {part.Name}")}:").ConfigureAwait(false);
             foreach (var region in part.Mirrors.Prepend(part.Home))
             {
@@ -269,7 +269,8 @@ internal static class TopicCommands
     {
         try
         {
-            return (await client.GetAsync(PathOf(parsed, "/partitions"), ClusterJson.Default.PartitionList, cancel).ConfigureAwait(false)).Value.Partitions;
+            var call = TopicCalls.Partitions(parsed.GetValue(Name)!, parsed.GetValue(Tenant));
+            return (await client.SendAsync(call, cancel).ConfigureAwait(false)).Value.Partitions;
         }
         catch (CliException e)
         {
@@ -298,7 +299,8 @@ internal static class TopicCommands
                 return ExitCode.Error;
             }
 
-            var (topic, code) = await client.DeleteAsync(PathOf(parsed), ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
+            var call = TopicCalls.Delete(parsed.GetValue(Name)!, parsed.GetValue(Tenant));
+            var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             if (format == Output.Json)
             {
                 Output.PrintJson(topic, ControlJson.Default.TopicResource, parsed.InvocationConfiguration.Output);
@@ -340,9 +342,6 @@ internal static class TopicCommands
 
     /// <summary>Null if no region is given.</summary>
     internal static string[]? Regions(string[]? texts) => texts is { Length: > 0 } ? RegionNames.Split(texts) : null;
-
-    private static string PathOf(ParseResult parsed, string part = "") =>
-        ControlClient.OfTenant($"/v1/topics/{Uri.EscapeDataString(parsed.GetValue(Name)!)}{part}", parsed.GetValue(Tenant));
 
     /// <param name="howToReset">What to write instead of `NAME=default`, which only files and the API take.</param>
     private static Dictionary<string, string> Pairs(string[] texts, Func<string, string> howToReset)

@@ -25,8 +25,8 @@ internal static class TrafficCommands
                     : await ShowTopicAsync(client, parsed, own, whose, cancel).ConfigureAwait(false);
             }
 
-            var path = ControlClient.OfTenant($"/v1/traffic/topics{(parsed.GetValue(limit) is { } most ? $"?limit={most}" : "")}", parsed.GetValue(tenant));
-            var (list, _) = await client.GetAsync(path, TrafficJson.Default.TopicTrafficList, cancel).ConfigureAwait(false);
+            var (list, _) = await client.SendAsync(TrafficCalls.Topics(parsed.GetValue(tenant), parsed.GetValue(limit)), cancel)
+                .ConfigureAwait(false);
             Output.Print(
                 list, TrafficJson.Default.TopicTrafficList, format, ["TENANT", "TOPIC", .. RateColumns],
                 list.Topics.Select(static string[] (one) => [one.Tenant, one.Name, .. Cells(one.Rate, one.SizeBytes, one.RemoteBytes)]), parsed.InvocationConfiguration.Output);
@@ -40,7 +40,7 @@ internal static class TrafficCommands
         var cluster = new Option<string?>("--cluster") { Description = "Only this cluster (default: all clusters)", CustomParser = RegionNames.Read };
         return new Command("disks", "The disks of the brokers of all regions, and when they will be full") { cluster }.Does(async (client, parsed, format, cancel) =>
         {
-            var (list, _) = await client.GetAsync("/v1/brokers", TrafficJson.Default.BrokerList, cancel).ConfigureAwait(false);
+            var (list, _) = await client.SendAsync(ClusterCalls.Brokers(), cancel).ConfigureAwait(false);
             if (parsed.GetValue(cluster) is { } name)
             {
                 list = list with { Brokers = Array.FindAll(list.Brokers, broker => (broker.Cluster ?? broker.Region) == name) };
@@ -90,8 +90,9 @@ internal static class TrafficCommands
                 throw new CliException("--csv and -o json both name the format: use one of them", ExitCode.Usage);
             }
 
-            var path = $"/v1/usage?total={parsed.GetValue(total)}&regions={parsed.GetValue(regions)}{(parsed.GetValue(month) is { } text ? $"&month={Uri.EscapeDataString(text)}" : "")}";
-            var (report, _) = await client.GetAsync(ControlClient.OfTenant(path, parsed.GetValue(tenant)), TrafficJson.Default.UsageReport, cancel).ConfigureAwait(false);
+            var call = TrafficCalls.Usage(
+                parsed.GetValue(tenant), parsed.GetValue(month), parsed.GetValue(total), parsed.GetValue(regions));
+            var (report, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             if (parsed.GetValue(csv))
             {
                 Output.PrintUtf8(
@@ -133,8 +134,8 @@ internal static class TrafficCommands
 
     private static async Task<int> ShowLinksAsync(ControlClient client, ParseResult parsed, string? tenant, CancellationToken cancel)
     {
-        var (path, json) = (ControlClient.OfTenant("/v1/traffic", tenant), TrafficJson.Default.TrafficOverview);
-        var (overview, _) = await client.GetAsync(path, json, cancel).ConfigureAwait(false);
+        var json = TrafficJson.Default.TrafficOverview;
+        var (overview, _) = await client.SendAsync(TrafficCalls.Overview(tenant), cancel).ConfigureAwait(false);
         static string Cell(double? value, string format) => value?.ToString(format, CultureInfo.InvariantCulture) ?? "?";
         Output.Print(
             overview, json, CommandTree.FormatOf(parsed), ["FROM", "TO", "STATE", "ROUND-TRIP", "RATE/S", "SAVING"],
@@ -150,8 +151,7 @@ internal static class TrafficCommands
 
     private static async Task<int> ShowTopicAsync(ControlClient client, ParseResult parsed, string name, string? tenant, CancellationToken cancel)
     {
-        var path = name is "" or "." or ".." ? throw new CliException($"'{name}' is not the name of a topic", ExitCode.Usage) : $"/v1/traffic/topics/{Uri.EscapeDataString(name)}";
-        var (topic, _) = await client.GetAsync(ControlClient.OfTenant(path, tenant), TrafficJson.Default.TopicTrafficDetails, cancel).ConfigureAwait(false);
+        var (topic, _) = await client.SendAsync(TrafficCalls.Topic(name, tenant), cancel).ConfigureAwait(false);
         if (topic is { Regions: [], Unknown: [] })
         {
             var hint = tenant is null ? "For another tenant, use --tenant. " : "";

@@ -48,9 +48,10 @@ internal static class VerifyCommand
     private static async Task<VerifiedPartition[]> CompareAsync(ControlClient client, VerifyBody first, long limitMs, CancellationToken cancel)
     {
         var watch = Stopwatch.StartNew();
-        async Task<VerifiedPartition[]> AskAsync(VerifyBody body) => (await client.PostAsync(
-            "/v1/mirrors/verify", body with { TimeoutMs = (int)Math.Clamp(limitMs - watch.ElapsedMilliseconds, 1, VerifyBody.MaxTimeoutMs) },
-            VerifyJson.Default.VerifyBody, VerifyJson.Default.VerifyResult, cancel).ConfigureAwait(false)).Value.Partitions;
+        async Task<VerifiedPartition[]> AskAsync(VerifyBody body) =>
+            (await client.SendAsync(
+            MirrorCalls.Verify(body with { TimeoutMs = (int)Math.Clamp(limitMs - watch.ElapsedMilliseconds, 1, VerifyBody.MaxTimeoutMs) }),
+            cancel).ConfigureAwait(false)).Value.Partitions;
 
         var all = await AskAsync(first).ConfigureAwait(false);
         while (Enumerable.Range(0, all.Length).Where(at => all[at].State == Incomplete).Take(MaxRanges).ToList() is { Count: > 0 } open

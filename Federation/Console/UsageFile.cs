@@ -11,7 +11,7 @@ internal static class UsageFile
 
     public static async Task ServeAsync(Visit visit)
     {
-        var report = await visit.Api.GetAsync<UsageReport>($"/v1/usage?month={visit["month"]}&tenant={visit["tenant"]}").ConfigureAwait(false);
+        var report = await visit.Api.GetAsync(TrafficCalls.Usage(visit["tenant"], visit["month"])).ConfigureAwait(false);
         var response = visit.Context.Response;
         response.ContentType = "text/csv; charset=utf-8";
         response.Headers.ContentDisposition = Address.Of($"attachment;filename=usage-{report.Month}{(report.Unknown.Length > 0 ? "-incomplete" : "")}.csv");

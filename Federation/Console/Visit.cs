@@ -79,7 +79,7 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
         Api = Api with { Authorization = token is null ? null : $"Bearer {token}" };
         try
         {
-            User = await Api.GetAsync<OperatorResource>($"/v1/whoami").ConfigureAwait(false);
+            User = await Api.GetAsync(AccessCalls.WhoAmI()).ConfigureAwait(false);
             return true;
         }
         catch (ApiException e) when (e.Status == StatusCodes.Status401Unauthorized)
@@ -99,7 +99,7 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
     /// <summary>Gets a new pass for a tenant, and returns its header.</summary>
     public async Task<string> RequestPassAsync(string tenant, string? reason)
     {
-        var pass = (await Api.PostAsync<RecordPassResource>($"/v1/tenants/{tenant}/passes", new RecordPassBody(reason)).ConfigureAwait(false)).Value;
+        var pass = (await Api.SendAsync(AccessCalls.CreatePass(tenant, new(reason))).ConfigureAwait(false)).Value;
         cookies.KeepPass(User!, pass);
         return pass.Authorization;
     }
@@ -107,12 +107,14 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
     /// <summary>The names of the tenants that the user sees, for a choice. The one in the address is among them, also if there are too many.</summary>
     public async Task<string[]> TenantsAsync()
     {
-        var names = User!.Tenants ?? [.. (await Api.GetAsync<TenantList>($"/v1/tenants?limit=1000").ConfigureAwait(false)).Tenants.Select(static tenant => tenant.Name)];
+        var names = User!.Tenants ?? [.. (await Api.GetAsync(TenantCalls.List(limit: 1000))
+            .ConfigureAwait(false)).Tenants.Select(static tenant => tenant.Name)];
         return [.. names.Union(this["tenant"] is { } chosen ? [chosen] : []).OrderBy(static name => name != Kernel.Ids.TenantId.Development.Name)];
     }
 
     public async Task<string[]> RegionsAsync() =>
-        [.. (await Api.GetAsync<StatusResource>($"/v1/status").ConfigureAwait(false)).Regions.Select(static region => region.Name).OrderBy(name => name != Region)];
+        [.. (await Api.GetAsync(RegionCalls.Status())
+            .ConfigureAwait(false)).Regions.Select(static region => region.Name).OrderBy(name => name != Region)];
 
     /// <summary>The only service that components get.</summary>
     object? IServiceProvider.GetService(Type serviceType) => serviceType == typeof(Visit) ? this : null;

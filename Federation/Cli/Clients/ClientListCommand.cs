@@ -36,10 +36,9 @@ internal static class ClientListCommand
 
     private static async Task<int> ListAsync(ControlClient client, ParseResult parsed, string format, CancellationToken cancel)
     {
-        var query = new[] { Tenant, Region, To }.Where(option => parsed.GetValue(option) is not null)
-            .Select(option => $"{option.Name.TrimStart('-')}={Uri.EscapeDataString(parsed.GetValue(option)!)}");
         var (json, output) = (TrafficJson.Default.ApplicationList, parsed.InvocationConfiguration.Output);
-        var (list, _) = await client.GetAsync($"/v1/clients?{string.Join('&', query)}", json, cancel).ConfigureAwait(false);
+        var call = ClientCalls.List(parsed.GetValue(Tenant), parsed.GetValue(Region), parsed.GetValue(To));
+        var (list, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
         if (format == Output.Table && Output.IsTerminal(output))
         {
             // Sentences do not fit into a terminal's table.

@@ -76,8 +76,7 @@ internal static class SwitchCommands
     public static Command BuildRules() => new Command("rules", "The switches and standbys of tenants") { Tenant }
         .Does(async (client, parsed, format, cancel) =>
         {
-            var path = ControlClient.OfTenant(SwitchRun.Path, parsed.GetValue(Tenant));
-            var (list, code) = await client.GetAsync(path, SwitchJson.Default.ClientRuleList, cancel).ConfigureAwait(false);
+            var (list, code) = await client.SendAsync(ClientCalls.Rules(parsed.GetValue(Tenant)), cancel).ConfigureAwait(false);
             Output.Print(
                 list, SwitchJson.Default.ClientRuleList, format, ["TENANT", "RULE", "PRINCIPAL", "FROM", "TO"], list.Rules.Select(RowOf),
                 parsed.InvocationConfiguration.Output, keepsTenant: true);

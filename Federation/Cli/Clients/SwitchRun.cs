@@ -7,8 +7,6 @@ namespace Federation.Cli.Clients;
 /// <param name="format">Null if the command prints something else, so that the result goes to standard error.</param>
 internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, ParseResult parsed, string? format)
 {
-    public const string Path = "/v1/clients/rules";
-
     private const int MaxNotes = 30;
 
     private readonly HashSet<string> _said = [];
@@ -47,8 +45,7 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
     /// <summary>Warns before a mirror is removed from a region to which rules send the tenant's clients.</summary>
     public static async Task WarnOfRulesAsync(ControlClient client, string? tenant, string region, TextWriter to, CancellationToken cancel)
     {
-        var list = await client.TryGetAsync(ControlClient.OfTenant(Path, tenant), SwitchJson.Default.ClientRuleList, cancel)
-            .ConfigureAwait(false);
+        var list = await client.TryGetAsync(ClientCalls.Rules(tenant), cancel).ConfigureAwait(false);
         if (list?.Rules.FirstOrDefault(rule => rule.Tenant == (tenant ?? "demo") && rule.To == region) is { } found)
         {
             to.WriteLine($"fed: a {found.Kind} sends clients of {found.Tenant} to {region}. They cannot use a topic that it does not have");
@@ -78,8 +75,7 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
 
     private async Task<SwitchList> SendAsync(ClientRuleBody sent, CancellationToken cancel)
     {
-        var (list, _) = await client.PostAsync(Path, sent, SwitchJson.Default.ClientRuleBody, SwitchJson.Default.SwitchList, cancel)
-            .ConfigureAwait(false);
+        var (list, _) = await client.SendAsync(ClientCalls.SetRule(sent), cancel).ConfigureAwait(false);
         foreach (var change in list.Switches)
         {
             var obstacles = change.Clients

@@ -13,7 +13,7 @@ internal static class MembershipCommands
 
     public static Command BuildList() => new Command("list", "The clusters of all regions, with their tenants and their load").Does(async (client, parsed, format, cancel) =>
     {
-        var (list, code) = await client.GetAsync("/v1/clusters", ClusterJson.Default.MemberClusterList, cancel).ConfigureAwait(false);
+        var (list, code) = await client.SendAsync(ClusterCalls.List(), cancel).ConfigureAwait(false);
         Output.Print(list, ClusterJson.Default.MemberClusterList, format, Columns, list.Clusters.Select(Row), parsed.InvocationConfiguration.Output);
         foreach (var cluster in list.Clusters)
         {
@@ -48,7 +48,7 @@ internal static class MembershipCommands
                 Name = parsed.GetValue(Name), Region = parsed.GetValue(region), Bootstrap = ClientProperties.Addresses(parsed.GetValue(bootstrap)) ?? settings.Bootstrap,
                 Drain = parsed.GetValue(drain), Update = parsed.GetValue(update), DryRun = parsed.GetValue(dryRun),
             };
-            var (change, code) = await client.PostAsync("/v1/clusters", body, ClusterJson.Default.AddClusterBody, ClusterJson.Default.ClusterChange, cancel).ConfigureAwait(false);
+            var (change, code) = await client.SendAsync(ClusterCalls.Add(body), cancel).ConfigureAwait(false);
             Print(parsed, change, format, body.DryRun ? $"{change.Cluster.Region} can use the cluster; nothing was changed" : null);
             return code;
         });
@@ -66,15 +66,16 @@ internal static class MembershipCommands
                 throw new CliException(parsed.GetValue(move) ? "--move and --cancel exclude each other" : "the options of moves need --move", ExitCode.Usage);
             }
 
-            var (path, json) = ($"{PathOf(parsed)}/drain", ClusterJson.Default.ClusterChange);
-            var (change, code) = await (parsed.GetValue(undo) ? client.DeleteAsync(path, json, cancel) : client.PostAsync(path, json, cancel)).ConfigureAwait(false);
+            var call = parsed.GetValue(undo)
+                ? ClusterCalls.CancelDrain(parsed.GetValue(Name)!) : ClusterCalls.Drain(parsed.GetValue(Name)!);
+            var (change, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             if (parsed.GetValue(move))
             {
                 code = await TenantMoveCommands.MoveAllAsync(client, parsed, change.Cluster.Name, change.Tenants, cancel).ConfigureAwait(false);
-                (change, _) = await client.PostAsync(path, json, cancel).ConfigureAwait(false);
+                (change, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             }
 
-            Output.Print(change, json, format, ["TENANT", "CLUSTER"], change.Tenants.Select(tenant => new[] { tenant, change.Cluster.Name }), parsed.InvocationConfiguration.Output);
+            Output.Print(change, call.Answer, format, ["TENANT", "CLUSTER"], change.Tenants.Select(tenant => new[] { tenant, change.Cluster.Name }), parsed.InvocationConfiguration.Output);
             Say(parsed, change.Cluster.State switch
             {
                 "draining" => $"cluster {change.Cluster.Name} gets no new tenants; {change.Tenants.Length} {(change.Tenants.Length == 1 ? "is" : "are")} left on it",
@@ -97,15 +98,13 @@ internal static class MembershipCommands
             Name, acceptLoss, dryRun,
         }.Does(async (client, parsed, format, cancel) =>
         {
-            var query = string.Join('&', new[] { parsed.GetValue(acceptLoss) ? "acceptLoss=true" : null, parsed.GetValue(dryRun) ? "dryRun=true" : null }.OfType<string>());
-            var (change, code) = await client.DeleteAsync($"{PathOf(parsed)}?{query}".TrimEnd('?'), ClusterJson.Default.ClusterChange, cancel).ConfigureAwait(false);
+            var call = ClusterCalls.Remove(parsed.GetValue(Name)!, parsed.GetValue(acceptLoss), parsed.GetValue(dryRun));
+            var (change, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Print(parsed, change, format, parsed.GetValue(dryRun) ? $"cluster {change.Cluster.Name} can be removed; nothing was changed"
                 : $"cluster {change.Cluster.Name} is removed from {change.Cluster.Region}; nothing on it was deleted");
             return code;
         });
     }
-
-    private static string PathOf(ParseResult parsed) => $"/v1/clusters/{Uri.EscapeDataString(parsed.GetValue(Name)!)}";
 
     private static string[] Row(MemberClusterResource cluster) =>
     [

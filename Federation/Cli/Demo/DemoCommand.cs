@@ -27,7 +27,7 @@ internal static class DemoCommand
     private static async Task<int> RunAsync(ControlClient client, ParseResult parsed, CancellationToken cancel)
     {
         var seconds = (parsed.GetValue(Duration) ?? 120) is >= 0 and <= MaxSeconds and var valid ? valid : throw new CliException("--duration is at most 1d", ExitCode.Usage);
-        if ((await client.GetAsync("/v1/whoami", AccessJson.Default.OperatorResource, cancel).ConfigureAwait(false)).Value.IsSignedIn)
+        if ((await client.SendAsync(AccessCalls.WhoAmI(), cancel).ConfigureAwait(false)).Value.IsSignedIn)
         {
             throw new CliException("this federation has operators, so it may be in use. `fed demo` makes mistakes on purpose: run it against `fed up`", ExitCode.Denied);
         }
@@ -56,7 +56,7 @@ internal static class DemoCommand
     /// <param name="applications">Gets the applications of all topics.</param>
     private static async Task FillAsync(ControlClient client, Uri url, List<DemoApplication> applications, TextWriter output, CancellationToken cancel)
     {
-        var (regions, _) = await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+        var (regions, _) = await client.SendAsync(RegionCalls.List(), cancel).ConfigureAwait(false);
         var setUp = new DemoSetUp(client, [.. regions.Regions.Select(static region => region.Name)]);
         var (isFilled, homeOfOrders) = (await setUp.HasStoppedGroupAsync(cancel).ConfigureAwait(false), "");
         foreach (var tenant in DemoStory.Tenants)

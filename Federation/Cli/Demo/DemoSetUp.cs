@@ -10,45 +10,42 @@ internal sealed class DemoSetUp(ControlClient client, IReadOnlyList<string> regi
     /// <summary>An earlier `fed demo` that still runs keeps its connections for so long.</summary>
     private const long OverlapSeconds = 3600;
 
-    private const string StoppedGroup = $"/v1/groups/{DemoStory.StoppedGroup}";
-
     /// <summary>Creates a tenant and its topics. Returns a credential for its applications, and the home of each topic.</summary>
     public async Task<(IssuedCredential Credential, Dictionary<string, string> Homes)> CreateAsync(DemoTenant tenant, CancellationToken cancel)
     {
-        var path = TenantCommands.PathOf(tenant.Name);
-        var known = await client.TryGetAsync(path, TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
-        var (present, _) = await client.GetAsync(ControlClient.OfTenant("/v1/topics", tenant.Name), ControlJson.Default.TopicList, cancel).ConfigureAwait(false);
+        var known = await client.TryGetAsync(TenantCalls.Describe(tenant.Name), cancel).ConfigureAwait(false);
+        var (present, _) = await client.SendAsync(TopicCalls.List(tenant.Name), cancel).ConfigureAwait(false);
         var homes = present.Topics.ToDictionary(static topic => topic.Name, static topic => topic.Home);
         TopicWish[] missing = [.. tenant.Topics.Where(topic => !homes.ContainsKey(topic.Name)).Select(WishOf)];
         var wish = new TenantWish { Name = tenant.Name, Plan = known is null ? tenant.Plan : null, Acls = known is null ? tenant.Acls : null, Topics = missing };
-        var (result, _) = await client.PostAsync("/v1/apply", new ApplyBody { Tenants = [wish] }, ApplyJson.Default.ApplyBody, ApplyJson.Default.ApplyResult, cancel).ConfigureAwait(false);
+        var (result, _) = await client.SendAsync(TenantCalls.Apply(new() { Tenants = [wish] }), cancel).ConfigureAwait(false);
         if (result.Problems.Select(static problem => problem.Message).Concat(result.Pending).ToList() is [_, ..] problems)
         {
             throw new CliException($"tenant {tenant.Name} is not complete: {string.Join("; ", problems)}", result.Problems.Length > 0 ? ExitCode.Conflict : ExitCode.Partial);
         }
 
         // A password is shown only once, so each run needs a new one.
-        var (issued, json) = (TenantJson.Default.IssuedCredential, TenantJson.Default);
-        var (credential, _) = await (known?.Credentials.Any(static other => other.Name == DemoStory.Application) == true
-            ? client.PostAsync($"{path}/credentials/{DemoStory.Application}/rotate", new RotateCredentialBody { OverlapSeconds = OverlapSeconds }, json.RotateCredentialBody, issued, cancel)
-            : client.PostAsync($"{path}/credentials", new CreateCredentialBody { Name = DemoStory.Application }, json.CreateCredentialBody, issued, cancel)).ConfigureAwait(false);
+        var issue = known?.Credentials.Any(static other => other.Name == DemoStory.Application) == true
+            ? CredentialCalls.Rotate(tenant.Name, DemoStory.Application, new() { OverlapSeconds = OverlapSeconds })
+            : CredentialCalls.Create(tenant.Name, new() { Name = DemoStory.Application });
+        var (credential, _) = await client.SendAsync(issue, cancel).ConfigureAwait(false);
         Array.ForEach(missing, topic => homes[topic.Name!] = topic.Home!);
         return (credential, homes);
     }
 
     /// <summary>Whether an earlier run has come as far as <see cref="StopGroupAsync"/>.</summary>
     public async Task<bool> HasStoppedGroupAsync(CancellationToken cancel) =>
-        await client.TryGetAsync(ControlClient.OfTenant(StoppedGroup, DemoStory.Shop), GroupJson.Default.GroupList, cancel).ConfigureAwait(false) is not null;
+        await client.TryGetAsync(GroupCalls.Describe(DemoStory.StoppedGroup, DemoStory.Shop), cancel).ConfigureAwait(false) is not null;
 
     /// <summary>Creates a group that has read nothing, and parks its first record.</summary>
     public async Task StopGroupAsync(string home, CancellationToken cancel)
     {
         var reset = new ResetGroupBody("earliest", Topics: [new(DemoStory.Orders)], Create: true);
-        var (done, _) = await client.PostAsync(ControlClient.OfTenant($"{StoppedGroup}/reset", DemoStory.Shop), reset, GroupJson.Default.ResetGroupBody, GroupJson.Default.GroupReset, cancel)
+        var (done, _) = await client.SendAsync(GroupCalls.Reset(DemoStory.StoppedGroup, DemoStory.Shop, reset), cancel)
             .ConfigureAwait(false);
         var first = done.Offsets.First(offset => offset.Region == home);
         var park = new ParkBody(DemoStory.Orders, first.Partition, first.To, Region: home);
-        await client.PostAsync(ControlClient.OfTenant($"{StoppedGroup}/park", DemoStory.Shop), park, GroupJson.Default.ParkBody, GroupJson.Default.ParkResult, cancel).ConfigureAwait(false);
+        await client.SendAsync(GroupCalls.Park(DemoStory.StoppedGroup, DemoStory.Shop, park), cancel).ConfigureAwait(false);
     }
 
     private TopicWish WishOf(DemoTopic topic)

@@ -41,7 +41,7 @@ internal static class OutageCommands
     {
         try
         {
-            return (await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false)).Value;
+            return (await client.SendAsync(RegionCalls.List(), cancel).ConfigureAwait(false)).Value;
         }
         catch (CliException e) when (e.ExitCode == ExitCode.Unreachable)
         {
@@ -53,8 +53,8 @@ internal static class OutageCommands
     {
         try
         {
-            var path = $"/demo/regions/{name}/{verb}";
-            return (await server.PostAsync(path, ControlJson.Default.RegionResource, cancel).ConfigureAwait(false)).Value;
+            var call = ControlCall.Post($"/demo/regions/{name}/{verb}", ControlJson.Default.RegionResource);
+            return (await server.SendAsync(call, cancel).ConfigureAwait(false)).Value;
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
@@ -70,7 +70,7 @@ internal static class OutageCommands
             try
             {
                 using var client = new ControlClient(new(region.Http));
-                await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+                await client.SendAsync(RegionCalls.List(), cancel).ConfigureAwait(false);
                 return region.Http.TrimEnd('/');
             }
             catch (CliException e) when (e.ExitCode == ExitCode.Unreachable)

@@ -37,8 +37,7 @@ internal static class DrillCommands
                 Lose = parsed.GetValue(lose) ?? throw new CliException("name the region to leave with --lose", ExitCode.Usage),
                 To = parsed.GetValue(to), DurationMs = parsed.GetValue(duration), DryRun = parsed.GetValue(dryRun),
             };
-            var json = DrillJson.Default;
-            var (drill, _) = await client.PostAsync(PathOf(parsed), body, json.DrillBody, json.DrillResource, cancel).ConfigureAwait(false);
+            var (drill, _) = await client.SendAsync(DrillCalls.Begin(TenantOf(parsed), body), cancel).ConfigureAwait(false);
             if (body.DryRun)
             {
                 DrillText.Print(drill, parsed);
@@ -55,8 +54,8 @@ internal static class DrillCommands
     private static Command BuildList() => new Command("list", "The running drills and the kept reports") { Tenant }
         .Does(async (client, parsed, format, cancel) =>
         {
-            var (path, type) = (ControlClient.OfTenant("/v1/drills", parsed.GetValue(Tenant)), DrillJson.Default.DrillList);
-            var (list, _) = await client.GetAsync(path, type, cancel).ConfigureAwait(false);
+            var type = DrillJson.Default.DrillList;
+            var (list, _) = await client.SendAsync(DrillCalls.List(parsed.GetValue(Tenant)), cancel).ConfigureAwait(false);
             var output = parsed.InvocationConfiguration.Output;
             Output.Print(list, type, format, DrillText.Columns, list.Drills.Select(DrillText.Row), output, keepsTenant: true);
             Output.SayIfEmpty(parsed, list.Drills, "No drill has run. `fed drill --tenant NAME --lose REGION` begins one.");
@@ -83,20 +82,17 @@ internal static class DrillCommands
                 throw new CliException("`fed drill end` has no --dry-run", ExitCode.Usage);
             }
 
-            var path = $"{PathOf(parsed)}/end{(parsed.GetValue(stay) ? "?stay=true" : "")}";
-            var (drill, _) = await client.PostAsync(path, DrillJson.Default.DrillResource, cancel).ConfigureAwait(false);
+            var (drill, _) = await client.SendAsync(DrillCalls.End(TenantOf(parsed), parsed.GetValue(stay)), cancel).ConfigureAwait(false);
             await FollowAsync(client, parsed, drill, cancel).ConfigureAwait(false);
             return ExitCode.Ok;
         });
     }
 
-    private static string PathOf(ParseResult parsed) =>
-        TenantCommands.PathOf(parsed.GetValue(Tenant) ?? throw new CliException("name the tenant with --tenant", ExitCode.Usage))
-        + "/drills";
+    private static string TenantOf(ParseResult parsed) =>
+        parsed.GetValue(Tenant) ?? throw new CliException("name the tenant with --tenant", ExitCode.Usage);
 
     private static async Task<DrillResource> ReadAsync(ControlClient client, ParseResult parsed, string number, CancellationToken cancel) =>
-        (await client.GetAsync($"{PathOf(parsed)}/{Uri.EscapeDataString(number)}", DrillJson.Default.DrillResource, cancel)
-            .ConfigureAwait(false)).Value;
+        (await client.SendAsync(DrillCalls.Describe(TenantOf(parsed), number), cancel).ConfigureAwait(false)).Value;
 
     /// <summary>Shows the progress until the drill has ended, and then its report.</summary>
     private static async Task<DrillResource> FollowAsync(

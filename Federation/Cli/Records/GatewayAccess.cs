@@ -163,9 +163,9 @@ internal sealed class GatewayAccess : IDisposable
         using var control = new ControlClient(address);
         try
         {
-            var regions = (await control.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false)).Value.Regions;
+            var regions = (await control.SendAsync(RegionCalls.List(), cancel).ConfigureAwait(false)).Value.Regions;
             var own = Array.Find(regions, region => Uri.TryCreate(region.Http, UriKind.Absolute, out var http) && http.Authority == address.Authority)?.Name;
-            name ??= own ?? (await control.GetAsync("/v1/status", StatusJson.Default.StatusResource, cancel).ConfigureAwait(false)).Value.SeenFrom;
+            name ??= own ?? (await control.SendAsync(RegionCalls.Status(), cancel).ConfigureAwait(false)).Value.SeenFrom;
             var found = Array.Find(regions, region => region.Name == name)
                 ?? throw new CliException($"there is no region {name}{Spelling.Hint(name, [.. regions.Select(static region => region.Name)])}", ExitCode.NotFound);
             return found.Kafka.Length > 0 ? (found.Kafka, name) : throw new CliException($"clients need a credential in region {name}: {WithCredential}", ExitCode.Usage);

@@ -26,11 +26,11 @@ internal static class AclCommands
     {
         var acl = new Command("acl", "Rights of a tenant's principals. Resources without ACLs are open to all of them");
         acl.Aliases.Add("acls");
-        acl.Add(Change("add", "Adds an ACL", ""));
-        acl.Add(Change("remove", "Removes an ACL", "/remove"));
+        acl.Add(Change("add", "Adds an ACL", AclCalls.Add));
+        acl.Add(Change("remove", "Removes an ACL", AclCalls.Remove));
         acl.Add(new Command("list", "A tenant's ACLs") { Tenant }.Does(async (client, parsed, format, cancel) =>
         {
-            var (acls, code) = await client.GetAsync(PathOf(parsed), TenantJson.Default.AclList, cancel).ConfigureAwait(false);
+            var (acls, code) = await client.SendAsync(AclCalls.List(parsed.GetValue(Tenant)!), cancel).ConfigureAwait(false);
             Print(acls, format);
             Output.SayIfEmpty(parsed, acls.Acls, $"Tenant {parsed.GetValue(Tenant)} has no ACLs, so all its principals may use all its resources.");
             return code;
@@ -41,10 +41,10 @@ internal static class AclCommands
     /// <summary>Several operations for the control API. Spaces separate them: an older control node refuses that, but would store another operation for a list with commas.</summary>
     public static string OperationsOf(IEnumerable<string> texts) => string.Join(' ', texts.SelectMany(Choice.Split));
 
-    private static Command Change(string verb, string description, string path) =>
+    private static Command Change(string verb, string description, Func<string, AclBody, ControlCall<AclList>> change) =>
         new Command(verb, description) { Tenant, Principal, Operation, Topic, Group, TransactionalId, Cluster, Prefixed, Deny, Host }.Does(async (client, parsed, format, cancel) =>
         {
-            var (acls, code) = await client.PostAsync(PathOf(parsed) + path, Read(parsed), TenantJson.Default.AclBody, TenantJson.Default.AclList, cancel).ConfigureAwait(false);
+            var (acls, code) = await client.SendAsync(change(parsed.GetValue(Tenant)!, Read(parsed)), cancel).ConfigureAwait(false);
             Print(acls, format);
             return code;
         });
@@ -66,8 +66,6 @@ internal static class AclCommands
             }
             : throw new CliException("name the ACL's resource with one of --topic, --group, --transactional-id and --cluster", ExitCode.Usage);
     }
-
-    private static string PathOf(ParseResult parsed) => $"{TenantCommands.PathOf(parsed.GetValue(Tenant)!)}/acls";
 
     private static void Print(AclList acls, string format) => Output.Print(
         acls, TenantJson.Default.AclList, format, ["PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "PATTERN", "HOST"],

@@ -106,8 +106,9 @@ internal static class ApplyCommand
         };
     }
 
-    private static Task<ControlAnswer<ApplyResult>> SendAsync(ControlClient client, TenantWish[] wishes, bool isDryRun, CancellationToken cancel) => client.PostAsync(
-        "/v1/apply", new ApplyBody { Tenants = wishes, DryRun = isDryRun }, ApplyJson.Default.ApplyBody, ApplyJson.Default.ApplyResult, cancel);
+    private static Task<ControlAnswer<ApplyResult>> SendAsync(
+        ControlClient client, TenantWish[] wishes, bool isDryRun, CancellationToken cancel) => client.SendAsync(
+        TenantCalls.Apply(new() { Tenants = wishes, DryRun = isDryRun }), cancel);
 
     private static void Print(ApplyResult plan, int tenants)
     {

@@ -18,7 +18,8 @@ internal static class CredentialCommands
         credential.Add(PasswordImportCommand.Build(Tenant));
         credential.Add(new Command("revoke", "Removes a credential and closes its connections in all regions") { Name, Tenant }.Does(async (client, parsed, _, cancel) =>
         {
-            var (_, code) = await client.DeleteAsync(PathOf(parsed), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+            var call = CredentialCalls.Revoke(parsed.GetValue(Tenant)!, parsed.GetValue(Name)!);
+            var (_, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Output.Say($"credential {parsed.GetValue(Name)} of tenant {parsed.GetValue(Tenant)} is revoked{(code == ExitCode.Partial ? ", but not yet in all regions" : "")}");
             return code;
         }));
@@ -31,9 +32,7 @@ internal static class CredentialCommands
         return new Command("create", "Creates a credential, and shows its password once") { Name, Tenant, principal }.Does(async (client, parsed, format, cancel) =>
         {
             var body = new CreateCredentialBody { Name = parsed.GetValue(Name), Principal = parsed.GetValue(principal) };
-            var (made, code) = await client.PostAsync(
-                $"{TenantCommands.PathOf(parsed.GetValue(Tenant)!)}/credentials", body, TenantJson.Default.CreateCredentialBody, TenantJson.Default.IssuedCredential,
-                cancel).ConfigureAwait(false);
+            var (made, code) = await client.SendAsync(CredentialCalls.Create(parsed.GetValue(Tenant)!, body), cancel).ConfigureAwait(false);
             Print(made, format);
             return code;
         });
@@ -49,15 +48,12 @@ internal static class CredentialCommands
         return new Command("rotate", "Replaces a credential's password, and shows the new one once") { Name, Tenant, overlap }.Does(async (client, parsed, format, cancel) =>
         {
             var body = new RotateCredentialBody { OverlapSeconds = parsed.GetValue(overlap) };
-            var (made, code) = await client.PostAsync(
-                $"{PathOf(parsed)}/rotate", body, TenantJson.Default.RotateCredentialBody, TenantJson.Default.IssuedCredential, cancel).ConfigureAwait(false);
+            var call = CredentialCalls.Rotate(parsed.GetValue(Tenant)!, parsed.GetValue(Name)!, body);
+            var (made, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Print(made, format);
             return code;
         });
     }
-
-    private static string PathOf(ParseResult parsed) =>
-        $"{TenantCommands.PathOf(parsed.GetValue(Tenant)!)}/credentials/{Uri.EscapeDataString(parsed.GetValue(Name)!)}";
 
     private static void Print(IssuedCredential issued, string format)
     {

@@ -22,7 +22,7 @@ internal static class ExportTenantsCommand
                     throw new CliException($"--out takes a folder, and '{path}' is none; for one file, write `fed export > FILE`", ExitCode.Usage);
                 }
 
-                var (export, code) = await client.GetAsync(ControlClient.OfTenant("/v1/export", parsed.GetValue(tenant)), ApplyJson.Default.ExportResult, cancel).ConfigureAwait(false);
+                var (export, code) = await client.SendAsync(TenantCalls.Export(parsed.GetValue(tenant)), cancel).ConfigureAwait(false);
                 if (path is not null)
                 {
                     Save(export.Tenants, path, parsed.GetValue(force));

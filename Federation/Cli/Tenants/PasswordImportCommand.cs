@@ -29,8 +29,8 @@ internal static class PasswordImportCommand
                 (null, true, var names) => new() { FromCluster = names },
                 _ => throw new CliException("give either --file, or --from-cluster with or without users", ExitCode.Usage),
             };
-            var (route, json) = ($"{TenantCommands.PathOf(parsed.GetValue(tenant)!)}/passwords", TenantJson.Default);
-            var (changed, code) = await client.PostAsync(route, body, json.ImportPasswordsBody, json.CredentialResourceArray, cancel)
+            var json = TenantJson.Default;
+            var (changed, code) = await client.SendAsync(CredentialCalls.ImportPasswords(parsed.GetValue(tenant)!, body), cancel)
                 .ConfigureAwait(false);
             var rows = changed.Select(static credential => new[] { credential.Name, StateOf(credential) });
             Output.Print(changed, json.CredentialResourceArray, format, ["USER", "PASSWORD"], rows, parsed.InvocationConfiguration.Output);

@@ -20,7 +20,7 @@ internal static class PolicyCommands
         {
             var parts = parsed.GetValue(who)!.Split('/', 2);
             var body = new SetPolicyBody { Topic = parts.ElementAtOrDefault(1), Rules = QuotaCommands.Read(parsed.GetValue(rules)!, "rule", "acks=all") };
-            var (policies, code) = await client.PostAsync(PathOf(parts[0]), body, TenantJson.Default.SetPolicyBody, TenantJson.Default.PolicyList, cancel).ConfigureAwait(false);
+            var (policies, code) = await client.SendAsync(TenantCalls.SetPolicy(parts[0], body), cancel).ConfigureAwait(false);
             Print(policies, format);
             return code;
         });
@@ -31,14 +31,12 @@ internal static class PolicyCommands
         var tenant = new Argument<string>("TENANT");
         return new Command("show", "The rules that are set") { tenant }.Does(async (client, parsed, format, cancel) =>
         {
-            var (policies, code) = await client.GetAsync(PathOf(parsed.GetValue(tenant)!), TenantJson.Default.PolicyList, cancel).ConfigureAwait(false);
+            var (policies, code) = await client.SendAsync(TenantCalls.Policies(parsed.GetValue(tenant)!), cancel).ConfigureAwait(false);
             Print(policies, format);
             Output.SayIfEmpty(parsed, policies.Policies, "No rules are set. `fed policy set --help` has examples.");
             return code;
         });
     }
-
-    private static string PathOf(string tenant) => $"{TenantCommands.PathOf(tenant)}/policies";
 
     private static void Print(PolicyList policies, string format) => Output.Print(
         policies, TenantJson.Default.PolicyList, format, ["TOPIC", "RULE", "VALUE"],

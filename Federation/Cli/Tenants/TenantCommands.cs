@@ -18,14 +18,16 @@ internal static class TenantCommands
         tenant.Add(List());
         tenant.Add(new Command("show", "One tenant with its credentials, and the last day on which each principal used it") { Name }.Does(async (client, parsed, format, cancel) =>
         {
-            var path = $"{WithUses(parsed.GetValue(Name)!)}&direct=true";
-            var (found, code) = await client.GetAsync(path, TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+            var call = TenantCalls.Describe(parsed.GetValue(Name)!, uses: true, direct: true);
+            var (found, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             var setUp = format == Output.Table ? await SetUpAsync(client, found, cancel).ConfigureAwait(false) : null;
             Output.Print(found, TenantJson.Default.TenantResource, format, ["FIELD", "VALUE"], [.. Fields(found), .. setUp is null ? Array.Empty<string[]>() : [["set-up", setUp]]]);
             return code;
         }));
-        tenant.Add(Change("suspend", "Closes the tenant's connections and refuses its credentials; topics and groups stay"));
-        tenant.Add(Change("resume", "Ends a suspension, and accepts writes again after an interrupted `fed tenant delete`"));
+        tenant.Add(Change("suspend", TenantCalls.Suspend,
+            "Closes the tenant's connections and refuses its credentials; topics and groups stay"));
+        tenant.Add(Change("resume", TenantCalls.Resume,
+            "Ends a suspension, and accepts writes again after an interrupted `fed tenant delete`"));
         tenant.Add(RemovalCommands.BuildAddTenantRegion());
         tenant.Add(RemovalCommands.BuildTenantRegion());
         tenant.Add(TenantMoveCommands.BuildMove());
@@ -34,12 +36,6 @@ internal static class TenantCommands
         tenant.Add(Delete());
         return tenant;
     }
-
-    /// <summary>The tenant's address in the control API.</summary>
-    public static string PathOf(string tenant) => $"/v1/tenants/{Uri.EscapeDataString(tenant)}";
-
-    /// <summary>The address of the tenant with its last uses.</summary>
-    public static string WithUses(string tenant) => $"{PathOf(tenant)}?uses=true";
 
     private static Command Create()
     {
@@ -78,8 +74,7 @@ internal static class TenantCommands
                 Clusters = RegionNames.Split(parsed.GetValue(clusters) ?? []) is { Length: > 0 } named ? named : null,
                 Acls = parsed.GetValue(acls) is { Length: > 0 } wanted ? [.. wanted.Select(TenantFile.ParseAcl)] : null,
             };
-            var (made, code) = await client.PostAsync(
-                "/v1/onboardings?steps=true&registries=true&records=true", body, OnboardingJson.Default.OnboardTenantBody, OnboardingJson.Default.OnboardingResource, cancel).ConfigureAwait(false);
+            var (made, code) = await client.SendAsync(TenantCalls.Onboard(body), cancel).ConfigureAwait(false);
             QuotaCommands.WithoutEffect(body.Quotas).ForEach(Output.Say);
             if (format == Output.Json)
             {
@@ -133,8 +128,7 @@ internal static class TenantCommands
     /// <summary>How far a tenant's set-up is; null if the region does not know, or has an older version.</summary>
     private static async Task<string?> SetUpAsync(ControlClient client, TenantResource tenant, CancellationToken cancel)
     {
-        var path = $"/v1/onboardings/{Uri.EscapeDataString(tenant.Name)}";
-        var state = await client.TryGetAsync(path, OnboardingJson.Default.OnboardingStateResource, cancel).ConfigureAwait(false);
+        var state = await client.TryGetAsync(TenantCalls.Onboarding(tenant.Name), cancel).ConfigureAwait(false);
         return state is null ? null : Describe(state, tenant);
     }
 
@@ -191,7 +185,7 @@ internal static class TenantCommands
         list.Aliases.Add("get");
         return list.Does(async (client, parsed, format, cancel) =>
         {
-            var (tenants, code) = await client.GetAsync("/v1/tenants", TenantJson.Default.TenantList, cancel).ConfigureAwait(false);
+            var (tenants, code) = await client.SendAsync(TenantCalls.List(), cancel).ConfigureAwait(false);
             var hasClusters = Array.Exists(tenants.Tenants, static tenant => tenant.Clusters is not null);
             Output.Print(
                 tenants, TenantJson.Default.TenantList, format, hasClusters ? [.. Columns, "CLUSTERS"] : Columns,
@@ -200,9 +194,10 @@ internal static class TenantCommands
         });
     }
 
-    private static Command Change(string verb, string description) => new Command(verb, description) { Name }.Does(async (client, parsed, format, cancel) =>
+    private static Command Change(string verb, Func<string, ControlCall<TenantResource>> change, string description) =>
+        new Command(verb, description) { Name }.Does(async (client, parsed, format, cancel) =>
     {
-        var (changed, code) = await client.PostAsync($"{PathOf(parsed.GetValue(Name)!)}/{verb}", TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+        var (changed, code) = await client.SendAsync(change(parsed.GetValue(Name)!), cancel).ConfigureAwait(false);
         Print(changed, format);
         return code;
     });
@@ -218,8 +213,7 @@ internal static class TenantCommands
         }.Does(async (client, parsed, format, cancel) =>
         {
             var name = parsed.GetValue(Name)!;
-            var plan = await client.TryGetAsync($"{PathOf(name)}/removal", TenantJson.Default.TenantRemovalPlan, cancel)
-                .ConfigureAwait(false);
+            var plan = await client.TryGetAsync(TenantCalls.PlanDeletion(name), cancel).ConfigureAwait(false);
             void Warn(string text) => parsed.InvocationConfiguration.Error.WriteLine($"fed: {Records.TerminalText.Of(text)}");
 
             Array.ForEach(plan?.Warnings ?? [], Warn);
@@ -228,7 +222,7 @@ internal static class TenantCommands
                 return ExitCode.Error;
             }
 
-            var (removed, code) = await client.DeleteAsync($"{PathOf(name)}?topics=delete", TenantJson.Default.TenantRemovalResource, cancel).ConfigureAwait(false);
+            var (removed, code) = await client.SendAsync(TenantCalls.DeleteWithTopics(name), cancel).ConfigureAwait(false);
             var released = (removed.ReleasedMirrorClusters ?? []).Prepend(removed.Released).OfType<string>().ToList();
             var except = released.Count == 0 ? "" : $", except on {string.Join(", ", released)}";
             Output.Print(removed, TenantJson.Default.TenantRemovalResource, format, ["REMOVED", "HOW MANY", "WHICH"],
@@ -259,7 +253,7 @@ internal static class TenantCommands
     /// <summary>Asks the user. A tenant that was deleted earlier has nothing to lose.</summary>
     private static async Task<bool> ConfirmAsync(ControlClient client, string name, CancellationToken cancel)
     {
-        var tenant = await client.TryGetAsync(WithUses(name), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+        var tenant = await client.TryGetAsync(TenantCalls.Describe(name, uses: true), cancel).ConfigureAwait(false);
         if (tenant is null)
         {
             return true;

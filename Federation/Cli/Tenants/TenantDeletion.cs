@@ -11,8 +11,6 @@ namespace Federation.Cli.Tenants;
 /// <param name="output">For questions and messages.</param>
 internal sealed class TenantDeletion(ControlClient client, TenantResource tenant, TextReader input, TextWriter output)
 {
-    private readonly string _path = TenantCommands.PathOf(tenant.Name);
-
     /// <summary>Whether the operator has confirmed both times.</summary>
     public async Task<bool> ConfirmAsync(CancellationToken cancel)
     {
@@ -35,7 +33,7 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
 
     private async Task ShowContentsAsync(CancellationToken cancel)
     {
-        var (topics, _) = await client.GetAsync(ControlClient.OfTenant("/v1/topics", tenant.Name), ControlJson.Default.TopicList, cancel).ConfigureAwait(false);
+        var (topics, _) = await client.SendAsync(TopicCalls.List(tenant.Name), cancel).ConfigureAwait(false);
         output.WriteLine(topics.Topics.Length == 0
             ? $"Tenant {tenant.Name} has no federated topics."
             : $"These topics of tenant {tenant.Name} are deleted with all their records: {string.Join(", ", topics.Topics.Select(static t => t.Name))}.");
@@ -61,7 +59,7 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
         output.WriteLine($"Refusing writes. Clients can still read. If this command is interrupted, `fed tenant resume {tenant.Name}` accepts writes again.");
         try
         {
-            await client.PostAsync($"{_path}/refuse-writes", TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+            await client.SendAsync(TenantCalls.RefuseWrites(tenant.Name), cancel).ConfigureAwait(false);
         }
         catch (CliException e) when (e.ExitCode is ExitCode.NotFound or ExitCode.Unreachable)
         {
@@ -72,8 +70,8 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
 
     private async Task ShowUseAsync(CancellationToken cancel)
     {
-        var (groups, _) = await client.GetAsync(ControlClient.OfTenant("/v1/groups", tenant.Name), GroupJson.Default.GroupList, cancel).ConfigureAwait(false);
-        var clients = await client.TryGetAsync($"{_path}/clients", TenantJson.Default.TenantClientList, cancel).ConfigureAwait(false);
+        var (groups, _) = await client.SendAsync(GroupCalls.List(tenant.Name), cancel).ConfigureAwait(false);
+        var clients = await client.TryGetAsync(TenantCalls.Clients(tenant.Name), cancel).ConfigureAwait(false);
         TenantUse.Describe(groups, clients).ForEach(output.WriteLine);
         if (tenant.Uses is { } uses)
         {
@@ -84,10 +82,10 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
     private async Task AcceptWritesAsync(CancellationToken cancel)
     {
         // Another operator may have suspended or deleted the tenant in the meantime.
-        var now = await client.TryGetAsync(_path, TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+        var now = await client.TryGetAsync(TenantCalls.Describe(tenant.Name), cancel).ConfigureAwait(false);
         if (now?.State == "read-only")
         {
-            await client.PostAsync($"{_path}/resume", TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+            await client.SendAsync(TenantCalls.Resume(tenant.Name), cancel).ConfigureAwait(false);
             output.WriteLine($"Writes of tenant {tenant.Name} are accepted again.");
         }
     }

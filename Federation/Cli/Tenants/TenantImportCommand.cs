@@ -50,7 +50,7 @@ internal static class TenantImportCommand
                 throw new CliException($"--credentials '{named}' is not a folder", ExitCode.Usage);
             }
 
-            var (import, code) = await client.PostAsync("/v1/imports", body, ImportJson.Default.ImportTenantBody, ImportJson.Default.TenantImportResource, cancel).ConfigureAwait(false);
+            var (import, code) = await client.SendAsync(TenantCalls.Import(body), cancel).ConfigureAwait(false);
             var (unconfirmed, path) = (client.Unconfirmed, parsed.GetValue(folder) ?? $"{import.Tenant}-credentials");
             Output.Print(
                 import, ImportJson.Default.TenantImportResource, format, ["KIND", "NAME", "DETAILS"], Rows(import).Select(static row => Array.ConvertAll(row, TerminalText.Of)),
@@ -109,7 +109,7 @@ internal static class TenantImportCommand
     /// </summary>
     private static async Task SaveCredentialsAsync(ControlClient client, ParseResult parsed, TenantImportResource import, string folder, CancellationToken cancel)
     {
-        var (route, json, saved) = ($"{TenantCommands.PathOf(import.Tenant)}/credentials", TenantJson.Default, 0);
+        var (json, saved) = (TenantJson.Default, 0);
         foreach (var credential in import.Credentials)
         {
             var file = new FileInfo(Path.Combine(folder, $"{import.Tenant}.{credential.Name}.json"));
@@ -124,10 +124,10 @@ internal static class TenantImportCommand
             {
                 file.Directory!.Create();
                 await using var stream = SecretFile.Create(file.FullName);
-                var (issued, _) = await (credential.Exists
-                    ? client.PostAsync($"{route}/{Uri.EscapeDataString(credential.Name)}/rotate", new(), json.RotateCredentialBody, json.IssuedCredential, cancel)
-                    : client.PostAsync(route, new() { Name = credential.Name, Principal = credential.Principal }, json.CreateCredentialBody, json.IssuedCredential, cancel))
-                    .ConfigureAwait(false);
+                var issue = credential.Exists
+                    ? CredentialCalls.Rotate(import.Tenant, credential.Name, new())
+                    : CredentialCalls.Create(import.Tenant, new() { Name = credential.Name, Principal = credential.Principal });
+                var (issued, _) = await client.SendAsync(issue, cancel).ConfigureAwait(false);
                 await JsonSerializer.SerializeAsync(stream, issued, json.IssuedCredential, cancel).ConfigureAwait(false);
                 saved++;
             }

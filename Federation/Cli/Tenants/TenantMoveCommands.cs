@@ -68,7 +68,7 @@ internal static class TenantMoveCommands
                 Cluster = cluster, DryRun = parsed.GetValue(dryRun), TakeOver = parsed.GetValue(takeOver) ? true : null,
             };
             var move = isUndone
-                ? (await client.DeleteAsync($"{PathOf(tenant)}{(cluster is null ? "" : $"?cluster={cluster}")}", TenantMoveJson.Default.TenantMoveResource, cancel).ConfigureAwait(false)).Value
+                ? (await client.SendAsync(TenantMoveCalls.Cancel(tenant, cluster), cancel).ConfigureAwait(false)).Value
                 : await BeginAsync(client, parsed, tenant, body, cancel).ConfigureAwait(false);
             move = parsed.GetValue(noWait) || parsed.GetValue(dryRun) ? move : await FollowAsync(client, parsed, move, cancel).ConfigureAwait(false);
             Output.Print(move, TenantMoveJson.Default.TenantMoveResource, format, Columns, [Row(move)], parsed.InvocationConfiguration.Output);
@@ -103,9 +103,8 @@ internal static class TenantMoveCommands
         }.Does(async (client, parsed, format, cancel) =>
         {
             var (tenant, from) = (parsed.GetValue(Name)!, parsed.GetValue(cluster)!);
-            var path = $"{TenantCommands.PathOf(tenant)}/old-copies/{from}{(parsed.GetValue(acceptLoss) ? "?acceptLoss=true" : "")}";
-            path = NoWayBack.AddTo(path, parsed);
-            var (list, _) = await client.DeleteAsync(path, TenantMoveJson.Default.TenantMoveList, cancel).ConfigureAwait(false);
+            var call = TenantMoveCalls.DeleteOldCopy(tenant, from, parsed.GetValue(acceptLoss), parsed.GetValue(NoWayBack.Option));
+            var (list, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             for (var stuck = 0; Array.Find(list.OldCopies, old => old.Cluster == from) is { } left; list = await ListAsync(client, tenant, cancel).ConfigureAwait(false))
             {
                 var isRefused = left.State is "in-use" or "last-copy";
@@ -156,10 +155,8 @@ internal static class TenantMoveCommands
         return ms;
     }
 
-    private static string PathOf(string tenant) => $"{TenantCommands.PathOf(tenant)}/moves";
-
     private static async Task<TenantMoveList> ListAsync(ControlClient client, string? tenant, CancellationToken cancel) =>
-        (await client.GetAsync(ControlClient.OfTenant("/v1/tenant-moves", tenant), TenantMoveJson.Default.TenantMoveList, cancel).ConfigureAwait(false)).Value;
+        (await client.SendAsync(TenantMoveCalls.List(tenant), cancel).ConfigureAwait(false)).Value;
 
     /// <summary>Says what will differ before anything is changed.</summary>
     private static async Task<TenantMoveResource> BeginAsync(ControlClient client, ParseResult parsed, string tenant, MoveTenantBody wanted, CancellationToken cancel)
@@ -172,7 +169,7 @@ internal static class TenantMoveCommands
             CommitWaitMs = parsed.GetValue(CommitWait), MaxPauseMs = parsed.GetValue(MaxPause), WatchMs = parsed.GetValue(Watch),
         };
         async Task<TenantMoveResource> PostAsync(MoveTenantBody one) =>
-            (await client.PostAsync(PathOf(tenant), one, TenantMoveJson.Default.MoveTenantBody, TenantMoveJson.Default.TenantMoveResource, cancel).ConfigureAwait(false)).Value;
+            (await client.SendAsync(TenantMoveCalls.Begin(tenant, one), cancel).ConfigureAwait(false)).Value;
 
         var plan = await PostAsync(body with { DryRun = true }).ConfigureAwait(false);
         Array.ForEach(plan.Notes ?? [], note => Say(parsed, $"fed: {note}"));

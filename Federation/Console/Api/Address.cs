@@ -1,4 +1,5 @@
 using System.Globalization;
+using Protocol.Contracts.Control;
 
 namespace Federation.WebConsole.Api;
 
@@ -10,11 +11,9 @@ internal static class Address
     {
         object[] values = [.. address.GetArguments().Select(static value => Uri.EscapeDataString(value is bool flag ? flag ? "true" : "" : Convert.ToString(value, CultureInfo.InvariantCulture) ?? ""))];
         var parts = string.Format(CultureInfo.InvariantCulture, address.Format, values).Split('?');
-
-        // Servers remove these segments. A request for the credential ".." would then be one for its tenant.
-        if (parts[0].Split('/').Skip(1).FirstOrDefault(static segment => segment is "" or "." or ".." || segment.Contains("%00", StringComparison.Ordinal)) is { } wrong)
+        if (ControlCall.ProblemOf(parts[0]) is { } problem)
         {
-            throw ApiException.Invalid(wrong.Length == 0 ? "a name is missing" : $"the HTTP API cannot take the name '{wrong}'");
+            throw ApiException.Invalid(problem);
         }
 
         var query = parts.Length == 1 ? "" : string.Join('&', parts[1].Split('&').Where(static parameter => !parameter.EndsWith('=')));

@@ -34,15 +34,30 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
 
     private static readonly JsonSerializerOptions KafkaNames = new(ControlNames) { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
-    public async Task<T> GetAsync<T>(FormattableString address) => (await SendAsync<T>(HttpMethods.Get, address, null).ConfigureAwait(false)).Value;
+    public async Task<Answer<T>> SendAsync<T>(ControlCall<T> call) => call.Problem is { } problem
+        ? throw ApiException.Invalid(problem)
+        : await SendAsync<T>(call.Method.Method, call.Target, call.Body, ControlNames).ConfigureAwait(false);
+
+    public async Task<T> GetAsync<T>(ControlCall<T> call) => (await SendAsync(call).ConfigureAwait(false)).Value;
 
     /// <summary>Returns null instead of an error. For details without which a page is still useful, and which it then shows as unknown.</summary>
-    public async Task<T?> TryGetAsync<T>(FormattableString address)
+    public Task<T?> TryGetAsync<T>(ControlCall<T> call)
+        where T : class => OrNullAsync(GetAsync(call));
+
+    /// <summary>The members that take an address are for the routes below /kafka and /registry.</summary>
+    public async Task<T> GetAsync<T>(FormattableString address) => (await SendAsync<T>(HttpMethods.Get, address, null).ConfigureAwait(false)).Value;
+
+    public Task<T?> TryGetAsync<T>(FormattableString address)
+        where T : class => OrNullAsync(GetAsync<T>(address));
+
+    public Task<Answer<T>> PostAsync<T>(FormattableString address, object? body = null) => SendAsync<T>(HttpMethods.Post, address, body);
+
+    private static async Task<T?> OrNullAsync<T>(Task<T> reading)
         where T : class
     {
         try
         {
-            return await GetAsync<T>(address).ConfigureAwait(false);
+            return await reading.ConfigureAwait(false);
         }
         catch (ApiException)
         {
@@ -50,17 +65,16 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
         }
     }
 
-    public Task<Answer<T>> PostAsync<T>(FormattableString address, object? body = null) => SendAsync<T>(HttpMethods.Post, address, body);
-
-    public Task<Answer<T>> PatchAsync<T>(FormattableString address, object body) => SendAsync<T>(HttpMethods.Patch, address, body);
-
-    public Task<Answer<T>> DeleteAsync<T>(FormattableString address) => SendAsync<T>(HttpMethods.Delete, address, null);
-
-    private async Task<Answer<T>> SendAsync<T>(string method, FormattableString address, object? body)
+    private Task<Answer<T>> SendAsync<T>(string method, FormattableString address, object? body)
     {
         var target = Address.Of(address);
         var names = target.StartsWith("/kafka/", StringComparison.Ordinal) ? KafkaNames : ControlNames;
-        var (response, bytes) = await ExchangeAsync(method, target, body is null ? null : JsonSerializer.SerializeToUtf8Bytes(body, names)).ConfigureAwait(false);
+        return SendAsync<T>(method, target, body is null ? null : JsonSerializer.SerializeToUtf8Bytes(body, names), names);
+    }
+
+    private async Task<Answer<T>> SendAsync<T>(string method, string target, byte[]? json, JsonSerializerOptions names)
+    {
+        var (response, bytes) = await ExchangeAsync(method, target, json).ConfigureAwait(false);
         try
         {
             return new(

@@ -16,7 +16,8 @@ internal static class AccessChanges
         {
             Command = new FedCommand("credential create", name).With("--tenant", tenant).With("--principal", principal),
             Run = async () => Issued(
-                await visit.Api.PostAsync<IssuedCredential>($"/v1/tenants/{tenant}/credentials", new CreateCredentialBody { Name = name, Principal = principal }), $"Credential {name} is created"),
+                await visit.Api.SendAsync(CredentialCalls.Create(tenant, new() { Name = name, Principal = principal })),
+                    $"Credential {name} is created"),
         };
     }
 
@@ -34,7 +35,8 @@ internal static class AccessChanges
         {
             Command = new FedCommand("credential rotate", name).With("--tenant", tenant).With("--overlap", overlap),
             Run = async () => Issued(
-                await visit.Api.PostAsync<IssuedCredential>($"/v1/tenants/{tenant}/credentials/{name}/rotate", new RotateCredentialBody { OverlapSeconds = overlap is null ? null : seconds }),
+                await visit.Api.SendAsync(CredentialCalls.Rotate(
+                    tenant, name, new() { OverlapSeconds = overlap is null ? null : seconds })),
                 $"Credential {name} has a new password"),
         };
     }
@@ -46,7 +48,7 @@ internal static class AccessChanges
         {
             Command = new FedCommand("credential revoke", name).With("--tenant", tenant),
             Confirmation = name,
-            Run = async () => Outcome.Of(await visit.Api.DeleteAsync<TenantResource>($"/v1/tenants/{tenant}/credentials/{name}"), $"Credential {name} is revoked"),
+            Run = async () => Outcome.Of(await visit.Api.SendAsync(CredentialCalls.Revoke(tenant, name)), $"Credential {name} is revoked"),
         };
     }
 
@@ -71,8 +73,8 @@ internal static class AccessChanges
         {
             Command = command.WithFlag("--prefixed", acl.PatternType == "prefixed").WithFlag("--deny", acl.Permission == "deny").With("--host", acl.Host),
             Run = async () => isAdded
-                ? Outcome.Of(await visit.Api.PostAsync<AclList>($"/v1/tenants/{tenant}/acls", acl), "The ACL is added")
-                : Outcome.Of(await visit.Api.PostAsync<AclList>($"/v1/tenants/{tenant}/acls/remove", acl), "The ACL is removed"),
+                ? Outcome.Of(await visit.Api.SendAsync(AclCalls.Add(tenant, acl)), "The ACL is added")
+                : Outcome.Of(await visit.Api.SendAsync(AclCalls.Remove(tenant, acl)), "The ACL is removed"),
         };
     }
 

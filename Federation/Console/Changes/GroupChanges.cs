@@ -35,7 +35,7 @@ internal static class GroupChanges
 
         async Task<Outcome> SendAsync(ResetGroupBody sent, string headline)
         {
-            var reset = (await visit.Api.PostAsync<GroupReset>($"/v1/groups/{group}/reset?tenant={tenant}", sent)).Value;
+            var reset = (await visit.Api.SendAsync(GroupCalls.Reset(group, tenant, sent))).Value;
             return OutcomeOf(headline, reset.Notes, reset.Troubles) with
             {
                 Table =
@@ -56,7 +56,7 @@ internal static class GroupChanges
             Confirmation = group,
             Run = async () =>
             {
-                var deletion = (await visit.Api.DeleteAsync<GroupDeletion>($"/v1/groups/{group}?tenant={tenant}&skipUnreachable={skips}")).Value;
+                var deletion = (await visit.Api.SendAsync(GroupCalls.Delete(group, tenant, skips))).Value;
                 return OutcomeOf($"The group is deleted in {string.Join(", ", deletion.Regions)}", deletion.Notes, deletion.Troubles) with { Next = ("Show the groups", "/console/groups") };
             },
         };
@@ -73,7 +73,7 @@ internal static class GroupChanges
             Run = async () =>
             {
                 var body = new ParkBody(topic, partition, offset, target, Region: visit["region"]);
-                var parked = (await visit.Api.PostAsync<ParkResult>($"/v1/groups/{group}/park?tenant={tenant}", body)).Value;
+                var parked = (await visit.Api.SendAsync(GroupCalls.Park(group, tenant, body))).Value;
                 return OutcomeOf($"The record is in {parked.DeadLetterTopic}, and the group continues at offset {parked.Next}", parked.Notes, parked.Troubles);
             },
         };
@@ -104,9 +104,8 @@ internal static class GroupChanges
 
         async Task<Outcome> SendAsync(bool isDryRun)
         {
-            var result = (await visit.Api.PostAsync<ReplayResult>(
-                $"/v1/dead-letters/{topic}/replay?tenant={tenant}&region={region}&reason={reason}",
-                new ReplayBody(positions, to, isDryRun))).Value;
+            var call = DeadLetterCalls.Replay(topic, tenant, new(positions, to, isDryRun), region, reason);
+            var result = (await visit.Api.SendAsync(call)).Value;
             return OutcomeOf($"{(isDryRun ? "this would replay" : "Replayed")} {Show.Count(result.Records.Length, "dead letter")}", [], result.Failure is { } why ? [why] : []) with
             {
                 Table = [["Dead letter", "Topic", "Partition", "New offset"], .. result.Records.Select(static at => new[] { $"{at.DeadLetter}", at.Topic, $"{at.Partition}", $"{at.Offset}" })],

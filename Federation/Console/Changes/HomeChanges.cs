@@ -39,7 +39,7 @@ internal static class HomeChanges
             Confirmation = region,
             Preview = async () =>
             {
-                var plan = await visit.Api.GetAsync<FailoverPlan>($"/v1/moves/plan?region={region}&to={to}");
+                var plan = await visit.Api.GetAsync(MoveCalls.Plan(region, to));
                 return new($"{Show.Count(plan.Topics.Count(static topic => topic.To is not null), "topic")} of {plan.Topics.Length} would get a new home")
                 {
                     Notes = [.. plan.Unknown.Select(static unknown => $"Not known: {unknown}")],
@@ -60,7 +60,7 @@ internal static class HomeChanges
         return new($"Cancel the move of {topic}", "The old home then accepts writes again. This works only until the new home takes over.", "Cancel move", Failover)
         {
             Command = new FedCommand("topic move", topic).With("--tenant", tenant).WithFlag("--cancel"),
-            Run = async () => Outcome.Of(await visit.Api.DeleteAsync<MoveList>($"/v1/moves/{topic}?tenant={tenant}"), "The move is cancelled"),
+            Run = async () => Outcome.Of(await visit.Api.SendAsync(MoveCalls.Cancel(topic, tenant)), "The move is cancelled"),
         };
     }
 
@@ -76,8 +76,8 @@ internal static class HomeChanges
             Confirmation = isDiscarded ? fork : null,
             Run = async () =>
             {
-                var answer = isDiscarded ? await visit.Api.DeleteAsync<ForkResource>($"/v1/forks/{fork}?tenant={tenant}")
-                    : await visit.Api.PostAsync<ForkResource>($"/v1/forks/{fork}/reconcile?tenant={tenant}");
+                var answer = await visit.Api.SendAsync(
+                    isDiscarded ? MoveCalls.DiscardFork(fork, tenant) : MoveCalls.ReconcileFork(fork, tenant));
                 var settled = answer.Value;
                 return Outcome.Of(answer, $"The fork is {settled.State}") with
                 {
@@ -93,7 +93,8 @@ internal static class HomeChanges
         return new($"Close the loss report of {topic}", $"You accept that its records are missing. This deletes nothing: if {region} returns with them, it keeps them.", "Close report", Losses)
         {
             Command = new FedCommand("moves close", topic).With("--tenant", tenant).With("--region", region),
-            Run = async () => Outcome.Of(await visit.Api.DeleteAsync<MoveList>($"/v1/moves/{topic}/losses/{region}?tenant={tenant}"), "The loss report is closed"),
+            Run = async () => Outcome.Of(
+                await visit.Api.SendAsync(MoveCalls.CloseLoss(topic, region, tenant)), "The loss report is closed"),
         };
     }
 
@@ -104,7 +105,7 @@ internal static class HomeChanges
 
     private static async Task<Outcome> SendAsync(Visit visit, MoveBody body)
     {
-        var list = (await visit.Api.PostAsync<MoveList>($"/v1/moves?evidence=true&staying=true", body)).Value;
+        var list = (await visit.Api.SendAsync(MoveCalls.Begin(body))).Value;
         var done = list.Moves.Count(static move => move.State == "done");
         return new(done == list.Moves.Length ? $"{Show.Count(done, "topic")} {(done == 1 ? "has" : "have")} a new home" : $"Only {done} of {list.Moves.Length} moves are done")
         {

@@ -35,7 +35,7 @@ internal static class TenantChanges
             Run = async () =>
             {
                 var body = new OnboardTenantBody { Name = name, Plan = plan, Regions = regions, Clusters = clusters.Length > 0 ? clusters : null, Topics = topics, Quotas = quotas };
-                var result = (await visit.Api.PostAsync<OnboardingResource>($"/v1/onboardings?steps=true&registries=true&records=true", body)).Value;
+                var result = (await visit.Api.SendAsync(TenantCalls.Onboard(body))).Value;
                 return new(result.IsComplete ? $"Tenant {name} works in {string.Join(", ", result.Verified)}, after {Show.Duration(result.Milliseconds)}" : $"Tenant {name} is not ready yet")
                 {
                     IsComplete = result.IsComplete,
@@ -70,7 +70,8 @@ internal static class TenantChanges
             Command = new FedCommand("quota set", [tenant, .. TopicChanges.WordsOf(limits)]).With("--principal", principal).With("--client-id", client),
             IsOfFederation = true,
             Run = async () => Outcome.Of(
-                await visit.Api.PostAsync<QuotaList>($"/v1/quotas", new SetQuotasBody { Tenant = tenant, Application = principal, Client = client, Limits = limits }), "The limits are set"),
+                await visit.Api.SendAsync(QuotaCalls.Set(
+                    new() { Tenant = tenant, Application = principal, Client = client, Limits = limits })), "The limits are set"),
         };
     }
 
@@ -83,7 +84,9 @@ internal static class TenantChanges
             Command = new FedCommand($"tenant {verb}", tenant),
             IsOfFederation = true,
             Confirmation = isSuspended ? tenant : null,
-            Run = async () => Outcome.Of(await visit.Api.PostAsync<TenantResource>($"/v1/tenants/{tenant}/{verb}"), $"Tenant {tenant} is {(isSuspended ? "suspended" : "active")}"),
+            Run = async () => Outcome.Of(
+                await visit.Api.SendAsync(isSuspended ? TenantCalls.Suspend(tenant) : TenantCalls.Resume(tenant)),
+                $"Tenant {tenant} is {(isSuspended ? "suspended" : "active")}"),
         };
     }
 

@@ -23,7 +23,7 @@ internal static class TopicChanges
             Run = async () =>
             {
                 var body = new CreateTopicBody { Tenant = tenant, Name = name, Partitions = partitions, Home = home, Mirrors = mirrors, Configs = settings };
-                var answer = await visit.Api.PostAsync<TopicResource>($"/v1/topics", body);
+                var answer = await visit.Api.SendAsync(TopicCalls.Create(body));
                 return OutcomeOf(answer, $"Topic {name} is created") with { Next = ("Open the topic", Address.Topic(answer.Value.Tenant, name)) };
             },
         };
@@ -41,8 +41,8 @@ internal static class TopicChanges
                 .WithEach("--config", WordsOf(settings.Where(static setting => setting.Value != AlterTopicBody.DefaultValue)))
                 .WithEach("--delete-config", settings.Keys.Where(name => settings[name] == AlterTopicBody.DefaultValue)),
             Run = async () => OutcomeOf(
-                await visit.Api.PatchAsync<TopicResource>(
-                    $"/v1/topics/{topic.Name}?tenant={topic.Tenant}", new AlterTopicBody { Configs = settings, Partitions = partitions, Mirrors = mirrors }),
+                await visit.Api.SendAsync(TopicCalls.Alter(
+                    topic.Name, topic.Tenant, new() { Configs = settings, Partitions = partitions, Mirrors = mirrors })),
                 $"Topic {topic.Name} is changed"),
         };
     }
@@ -57,21 +57,22 @@ internal static class TopicChanges
             Confirmation = topic.Name,
             Preview = async () =>
             {
-                var groups = await visit.Api.GetAsync<GroupList>($"/v1/groups?tenant={topic.Tenant}&topic={topic.Name}&limit=10");
+                var groups = await visit.Api.GetAsync(GroupCalls.List(topic.Tenant, topic: topic.Name, limit: 10));
                 return new($"the topic is read by {Show.Count(groups.Page?.Total ?? groups.Groups.Length, "group")}")
                 {
                     Notes = groups.Troubles,
                     Table = [["Group", "Members"], .. groups.Groups.Select(static group => new[] { group.Name, $"{group.Regions.Sum(static region => region.Members)}" })],
                 };
             },
-            Run = async () => OutcomeOf(await visit.Api.DeleteAsync<TopicResource>($"/v1/topics/{topic.Name}?tenant={topic.Tenant}"), $"Topic {topic.Name} is deleted")
+            Run = async () => OutcomeOf(
+                await visit.Api.SendAsync(TopicCalls.Delete(topic.Name, topic.Tenant)), $"Topic {topic.Name} is deleted")
                 with { Next = ("Show the topics", "/console/topics") },
         };
     }
 
     /// <summary>The topic of the address, with the name that the address has. The API describes an active-active topic by one of its regional topics.</summary>
     public static async Task<TopicResource> FindAsync(Visit visit) =>
-        await visit.Api.GetAsync<TopicResource>($"/v1/topics/{visit.Need("topic")}?tenant={visit.Need("tenant")}") with { Name = visit.Need("topic") };
+        await visit.Api.GetAsync(TopicCalls.Describe(visit.Need("topic"), visit.Need("tenant"))) with { Name = visit.Need("topic") };
 
     public static IEnumerable<string> WordsOf(IEnumerable<KeyValuePair<string, string>> pairs) => pairs.Select(static pair => $"{pair.Key}={pair.Value}");
 

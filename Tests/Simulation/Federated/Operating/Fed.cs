@@ -33,7 +33,7 @@ internal sealed class Fed(World world)
         using var client = new ControlClient(UrlOf(region));
         try
         {
-            return (await client.GetAsync("/v1/status", StatusJson.Default.StatusResource, CancellationToken.None)).Value.Findings;
+            return (await client.SendAsync(RegionCalls.Status(), CancellationToken.None)).Value.Findings;
         }
         catch (CliException)
         {
@@ -44,9 +44,7 @@ internal sealed class Fed(World world)
     public async Task<BrokerAccess> CreateCredentialAsync(string name)
     {
         using var client = new ControlClient(UrlOf(world.Plan.Home));
-        var (json, body) = (TenantJson.Default, new CreateCredentialBody { Name = name });
-        var issued = await client.PostAsync(
-            "/v1/tenants/demo/credentials", body, json.CreateCredentialBody, json.IssuedCredential, CancellationToken.None);
+        var issued = await client.SendAsync(CredentialCalls.Create("demo", new() { Name = name }), CancellationToken.None);
         return new() { User = issued.Value.Username, Password = issued.Value.Password, Mechanism = BrokerAccess.ScramSha256 };
     }
 

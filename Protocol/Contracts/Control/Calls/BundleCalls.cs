@@ -1,0 +1,25 @@
+namespace Protocol.Contracts.Control;
+
+/// <summary>The routes for bundles.</summary>
+internal static class BundleCalls
+{
+    public static ControlCall<BundleList> List(string? tenant = null) =>
+        ControlCall.Get($"/v1/bundles", BundleJson.Default.BundleList).With("tenant", tenant);
+
+    public static ControlCall<BundleResource> Describe(string name, string? tenant) =>
+        ControlCall.Get($"/v1/bundles/{name}", BundleJson.Default.BundleResource).With("tenant", tenant);
+
+    public static ControlCall<BundleResource> Create(string? tenant, BundleWish body) =>
+        ControlCall.Post($"/v1/bundles", BundleJson.Default.BundleResource).With("tenant", tenant)
+            .WithBody(body, BundleJson.Default.BundleWish);
+
+    public static ControlCall<BundleResource> Alter(string name, string? tenant, AlterBundleBody body) =>
+        ControlCall.Patch($"/v1/bundles/{name}", BundleJson.Default.BundleResource).With("tenant", tenant)
+            .WithBody(body, BundleJson.Default.AlterBundleBody);
+
+    public static ControlCall<BundleResource> Delete(string name, string? tenant) =>
+        ControlCall.Delete($"/v1/bundles/{name}", BundleJson.Default.BundleResource).With("tenant", tenant);
+
+    public static ControlCall<BundleResource> CancelMove(string name, string? tenant) =>
+        ControlCall.Delete($"/v1/bundles/{name}/move", BundleJson.Default.BundleResource).With("tenant", tenant);
+}

@@ -1,0 +1,20 @@
+namespace Protocol.Contracts.Control;
+
+/// <summary>The routes for a tenant's credentials.</summary>
+internal static class CredentialCalls
+{
+    public static ControlCall<IssuedCredential> Create(string tenant, CreateCredentialBody body) =>
+        ControlCall.Post($"/v1/tenants/{tenant}/credentials", TenantJson.Default.IssuedCredential)
+            .WithBody(body, TenantJson.Default.CreateCredentialBody);
+
+    public static ControlCall<IssuedCredential> Rotate(string tenant, string name, RotateCredentialBody body) =>
+        ControlCall.Post($"/v1/tenants/{tenant}/credentials/{name}/rotate", TenantJson.Default.IssuedCredential)
+            .WithBody(body, TenantJson.Default.RotateCredentialBody);
+
+    public static ControlCall<TenantResource> Revoke(string tenant, string name) =>
+        ControlCall.Delete($"/v1/tenants/{tenant}/credentials/{name}", TenantJson.Default.TenantResource);
+
+    public static ControlCall<CredentialResource[]> ImportPasswords(string tenant, ImportPasswordsBody body) =>
+        ControlCall.Post($"/v1/tenants/{tenant}/passwords", TenantJson.Default.CredentialResourceArray)
+            .WithBody(body, TenantJson.Default.ImportPasswordsBody);
+}

@@ -105,7 +105,16 @@ internal static class MoveCommands
         foreach (var topic in moves.Staying ?? [])
         {
             var region = body.From ?? "its region";
-            Output.Say($"{topic.Tenant}.{topic.Topic}: stays in {region}, because it has no mirror. It cannot be used while {region} is down.");
+            Output.Say($"{topic.Tenant}.{topic.Topic}: stays in {region}, because it has no mirror. "
+                + $"It cannot be used while {region} is down.{(topic.Records is { } records ? $" Records: {records}." : "")}");
+        }
+
+        Array.ForEach(moves.Unknown ?? [], static unknown => Output.Say($"Not known: {unknown}"));
+        var (done, refused) = (moves.Moves.Count(m => m.State == "done"), moves.Moves.Count(m => m.State == "refused"));
+        if (refused > 0)
+        {
+            Output.Say($"fed: {done} moved, {moves.Moves.Length - done - refused} still moving, {refused} not moved. "
+                + "Nothing is moved back. Run the command again for the rest.");
         }
 
         return code == ExitCode.Partial && Array.Exists(moves.Moves, m => m.State == "refused") ? ExitCode.Conflict : code;

@@ -15,10 +15,14 @@ internal static class PlanCommand
         var region = new Option<string>("--region") { Description = "The region that might be lost", Required = true, CustomParser = RegionNames.Read };
         var cluster = new Option<string?>("--cluster") { Description = "Only this cluster of the region might be lost (default: all its clusters)", CustomParser = RegionNames.Read };
         var to = new Option<string?>("--to") { Description = "The new home region (default: the region with the most complete mirror)", CustomParser = RegionNames.Read };
-        return new Command("plan", "Shows what a failover would do now: missing records, groups that read records again, clients to restart. Changes nothing.") { region, cluster, to }
+        var tenant = new Option<string?>("--tenant") { Description = "Only this tenant's topics and clients (default: all tenants)" };
+        const string Description =
+            "Shows what a failover would do now: missing records, groups that read records again, clients to restart. Changes nothing.";
+        return new Command("plan", Description) { region, cluster, to, tenant }
             .Does(async (client, parsed, format, cancel) =>
             {
-                var call = MoveCalls.Plan(parsed.GetValue(region), parsed.GetValue(to), parsed.GetValue(cluster));
+                var call = MoveCalls.Plan(
+                    parsed.GetValue(region), parsed.GetValue(to), parsed.GetValue(cluster), tenant: parsed.GetValue(tenant));
                 var (plan, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 Output.Print(plan, MoveJson.Default.FailoverPlan, format, Columns, plan.Topics.Select(Row));
                 Output.SayIfEmpty(parsed, plan.Topics, $"No topic has its home in {parsed.GetValue(cluster) ?? plan.Region}: a failover would change nothing.");
@@ -29,8 +33,15 @@ internal static class PlanCommand
 
     private static string[] Row(PlannedFailover t) =>
     [
-        t.Tenant, t.Topic, t.To ?? "none: no writes", t.To is null ? "-" : t.Records < 0 ? "unknown" : $"{t.Records}", t.LagMs < 0 ? "-" : $"{t.LagMs} ms",
+        t.Tenant, t.Topic, t.To ?? "none: no writes", MissingOf(t), t.LagMs < 0 ? "-" : $"{t.LagMs} ms",
     ];
+
+    private static string MissingOf(PlannedFailover topic) => topic switch
+    {
+        { Records: >= 0 } => $"{topic.Records}",
+        { To: null } => "-",
+        _ => "unknown",
+    };
 
     private static string Forecast(ApplicationResource one)
     {
@@ -47,6 +58,12 @@ internal static class PlanCommand
 
     private static void Explain(FailoverPlan plan)
     {
+        if (plan.Topics.Count(static topic => topic.To is null) is > 0 and var count)
+        {
+            Output.Say($"{count} {(count == 1 ? "topic has" : "topics have")} no usable mirror, and would be lost with {plan.Region}. "
+                + "`fed topic alter NAME --mirror REGION` adds one.");
+        }
+
         foreach (var group in plan.Groups)
         {
             Output.Say(group.Records < 0

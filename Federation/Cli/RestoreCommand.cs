@@ -70,6 +70,18 @@ internal static class RestoreCommand
             yield return $"{(topic.Name.Length == 0 ? topic.Id : $"{topic.Tenant}/{topic.Name}")}: {topic.Reason}";
         }
 
+        foreach (var (tenant, name, records, seenMs) in report.Missing ?? [])
+        {
+            yield return $"{tenant}/{name}: neither the cluster nor the bucket has it. It was last seen at {TimeOf(seenMs)}"
+                + $"{(records is null ? "" : $" with {records} records")}, and is lost unless it was deleted on purpose";
+        }
+
+        if (body.Topics is null or [] && (report.Missing is not null || report.Topics.All(static topic => topic.State != "present")))
+        {
+            yield return "topics that clients created without tiered storage cannot be restored. Only those that a control node "
+                + "remembers are named";
+        }
+
         if (report.OtherOwner is { } owner)
         {
             yield return !body.DryRun ? $"the bucket belonged to cluster {owner}, and now belongs to the cluster of {report.Region}. Do not start the other one again"

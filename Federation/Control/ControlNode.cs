@@ -23,7 +23,7 @@ public sealed record ControlOutcome(FederationError Error, string? Message, Topi
 
 /// <summary>
 /// A region's control node: answers operators' requests about the federation and its topics, and writes their changes to the ledger. It queries all regions in
-/// parallel and keeps no state of its own. Thread-safe.
+/// parallel. Thread-safe.
 /// </summary>
 public sealed partial class ControlNode(ControlOptions options, IControlLedger ledger)
 {
@@ -64,6 +64,9 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
 
     /// <summary>Lists the topics that are not federated.</summary>
     internal LocalTopics LocalTopics { get; } = new(ledger, options);
+
+    /// <summary>Knows the topics without a mirror, also those of a lost region.</summary>
+    internal Topics.Inventory.TopicInventory Inventory { get; } = new(ledger, options, new(ledger, options));
 
     /// <summary>Sets whether topics have automatic failover.</summary>
     public TopicFailover Failover => field ??= new(this, ledger);
@@ -113,7 +116,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     };
 
     /// <summary>Forecasts what a failover would do.</summary>
-    public FailoverPlanner Planner => field ??= new(ledger, Moves, Groups, options.PeerOf);
+    public FailoverPlanner Planner => field ??= new(ledger, Moves, Groups, options.PeerOf) { Inventory = Inventory };
 
     /// <summary>Operators' decisions about records that failovers left out of their topics.</summary>
     public ForkDecisions Forks { get; } = new(ledger, options.Clock);

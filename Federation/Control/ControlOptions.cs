@@ -22,5 +22,8 @@ public sealed record ControlOptions
     /// <summary>The usage sheets of this process; null if it keeps none.</summary>
     public Usage.UsageFolder? Usage { get; init; }
 
+    /// <summary>The file in which this process remembers the topics without a mirror; null to keep them only in memory.</summary>
+    public string? InventoryFile { get; init; }
+
     public required Clock Clock { get; init; }
 }

@@ -165,7 +165,13 @@ public sealed class FederationHost : IAsyncDisposable
             Secret = ledger.Secret,
             Regions = () => addresses.Regions,
             Peers = peers,
-            Control = new ControlNode(new ControlOptions { Regions = () => addresses.Regions, PeerOf = peers.Find, Usage = usage, Clock = clock }, ledger.Ledger),
+            Control = new ControlNode(
+                new ControlOptions
+                {
+                    Regions = () => addresses.Regions, PeerOf = peers.Find, Usage = usage, Clock = clock,
+                    InventoryFile = Path.Combine(_options.DataFolder, "unmirrored_topics.json"),
+                },
+                ledger.Ledger),
             Usage = usage,
             VerificationFolder = Path.Combine(_options.DataFolder, "mirror_verification"),
             Directory = directory,

@@ -110,7 +110,11 @@ internal static class HomeChanges
         return new(done == list.Moves.Length ? $"{Show.Count(done, "topic")} {(done == 1 ? "has" : "have")} a new home" : $"Only {done} of {list.Moves.Length} moves are done")
         {
             IsComplete = done == list.Moves.Length,
-            Notes = [.. (list.Staying ?? []).Select(static topic => $"Topic {topic.Topic} of {topic.Tenant} stays in its region, because it has no mirror.")],
+            Notes =
+            [
+                .. (list.Staying ?? []).Select(one => $"Topic {one.Topic} of {one.Tenant} stays in its region, because it has no mirror."),
+                .. (list.Unknown ?? []).Select(static unknown => $"Not known: {unknown}"),
+            ],
             Table =
             [
                 ["Tenant", "Topic", "From", "To", "State", "Loss"],

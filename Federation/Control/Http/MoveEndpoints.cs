@@ -17,11 +17,19 @@ internal static class MoveEndpoints
     public static void Map(WebApplication app, ControlNode control)
     {
         var (moves, forks) = (control.Moves, control.Forks);
-        app.MapMethods("/v1/moves/plan", Reads.Methods, async (string? region, string? cluster, string? to, bool? recent, CancellationToken cancel) =>
+        app.MapMethods("/v1/moves/plan", Reads.Methods, async (
+            Caller caller, string? region, string? cluster, string? to, string? tenant, bool? recent, CancellationToken cancel) =>
         {
-            var (problem, plan) = await control.Planner.PlanAsync(region, to, cancel, recent == true, cluster).ConfigureAwait(false);
+            if (cluster is not null && !caller.SeesAll)
+            {
+                throw RefusedException.Forbidden("only an operator of the whole federation names a cluster; leave out --cluster");
+            }
+
+            var audience = new Core.Health.Audience(tenant is null ? caller.Operator.Tenants : [control.GroupRegions.TenantOf(tenant)]);
+            var (problem, plan) = await control.Planner.PlanAsync(audience, region, cluster, to, recent == true, cancel)
+                .ConfigureAwait(false);
             return plan is null ? Problems.Result(Core.Homes.FederationError.Invalid, problem) : Results.Json(plan, MoveJson.Default.FailoverPlan);
-        }).Produces<FailoverPlan>().For(Scope.Federation);
+        }).Produces<FailoverPlan>().For(Scope.Filtered);
         app.MapMethods("/v1/moves", Reads.Methods, (Caller caller, int? limit, int? offset, string? search, string? tenant, string? state, bool? evidence) =>
         {
             state = Parameters.OneOf(nameof(state), state, "fencing", "draining", "promoting", "cancelling", "altering", "done");
@@ -37,7 +45,7 @@ internal static class MoveEndpoints
             return Results.Json(new DifferenceList(await control.DifferencesAsync(move, mirror ?? [], cancel).ConfigureAwait(false)), MoveJson.Default.DifferenceList);
         }).Produces<DifferenceList>().For(Scope.Filtered);
         app.MapPost("/v1/moves", (Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) =>
-            MoveAsync(moves, caller, Allowed(control, caller, body), evidence, staying, cancel))
+            MoveAsync(control, caller, Allowed(control, caller, body), evidence, staying, cancel))
             .ProducesChange<MoveList>().For(Scope.Filtered);
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
             CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
@@ -96,21 +104,27 @@ internal static class MoveEndpoints
     }
 
     /// <summary>202 while at least one move is in progress; 409 when all were refused.</summary>
-    private static async Task<IResult> MoveAsync(HomeMoves moves, Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel)
+    private static async Task<IResult> MoveAsync(
+        ControlNode control, Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel)
     {
-        var (error, message, results) = await moves.MoveAsync(body, cancel).ConfigureAwait(false);
+        var finding = staying == true ? StayingTopics.FindAsync(control, body, cancel) : Task.FromResult(new StayingTopics([], []));
+        var (error, message, results) = await control.Moves.MoveAsync(body, cancel).ConfigureAwait(false);
+        var left = await finding.ConfigureAwait(false);
         if (error != Core.Homes.FederationError.None)
         {
-            return Problems.Result(error, message);
+            return Problems.Result(error, error == Core.Homes.FederationError.NotFound ? left.After(message) : message);
         }
 
         caller.NoteChanges(results.Where(static move => move.State != "refused").Select(static move => (move.Tenant, $"move {move.Topic} to {move.To}")));
-        StayingTopic[] left = staying != true ? []
-            : [.. moves.Staying(body).Select(static topic => new StayingTopic(topic.Tenant.Name, topic.Name)), .. await moves.LeftBehindAsync(results, cancel).ConfigureAwait(false)];
+        left = left.And(staying == true ? await control.Moves.LeftBehindAsync(results, cancel).ConfigureAwait(false) : []);
+
+        // A bundle may have adopted a topic for this move.
+        StayingTopic[] stay = [.. left.Topics.ExceptBy(results.Select(move => (move.Tenant, move.Topic)), one => (one.Tenant, one.Topic))];
         return Array.TrueForAll(results, r => r.State == "refused")
-            ? Problems.Result(StatusCodes.Status409Conflict, string.Join("; ", results.Select(r => r.Reason).Distinct()))
+            ? Problems.Result(StatusCodes.Status409Conflict, left.After(string.Join("; ", results.Select(r => r.Reason).Distinct())))
             : Results.Json(
-                ListOf(results, evidence) with { Staying = left.Length > 0 ? left : null }, MoveJson.Default.MoveList,
+                ListOf(results, evidence) with { Staying = stay is [] ? null : stay, Unknown = left.Unknown is [] ? null : left.Unknown },
+                MoveJson.Default.MoveList,
                 statusCode: Array.TrueForAll(results, r => r.State is "done") ? StatusCodes.Status200OK : StatusCodes.Status202Accepted);
     }
 

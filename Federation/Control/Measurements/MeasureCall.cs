@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Federation.Control.Clusters;
+using Federation.Control.Topics.Inventory;
 using Federation.Core.Consumers;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -42,6 +43,7 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(UnmarkCommits), "unmarkCommits")]
 [JsonDerivedType(typeof(PlanTakeOver), "planTakeOver")]
 [JsonDerivedType(typeof(ReadSettings), "readSettings")]
+[JsonDerivedType(typeof(ReadInventory), "readInventory")]
 public abstract record MeasureCall
 {
     private MeasureCall()
@@ -71,6 +73,9 @@ public abstract record MeasureCall
 
     /// <summary>Returns <see cref="MeasureAnswer.Topic"/>. The plain name of an active-active topic means the region's own part.</summary>
     public sealed record ReadTopic(string Tenant, string Name) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Inventory"/>: what the node remembers of a cluster in any region.</summary>
+    public sealed record ReadInventory(string Cluster) : MeasureCall;
 
     /// <summary>Returns <see cref="MeasureAnswer.Brokers"/>.</summary>
     public sealed record ReadBrokers : MeasureCall;
@@ -158,6 +163,8 @@ public sealed record MeasureAnswer
     public TopicInRegion? Topic { get; init; }
 
     public IReadOnlyList<BrokerResource> Brokers { get; init; } = [];
+
+    public IReadOnlyList<UnmirroredTopic> Inventory { get; init; } = [];
 
     public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
 

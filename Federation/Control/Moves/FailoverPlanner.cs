@@ -2,6 +2,7 @@ using Federation.Control.Clients;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Control.Topics.Inventory;
 using Federation.Core.Bundles;
 using Federation.Core.Connections;
 using Federation.Core.Health;
@@ -19,6 +20,9 @@ namespace Federation.Control.Moves;
 /// </summary>
 public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves moves, GroupAdmin groups, Func<RegionId, IRegionPeer?> peerOf)
 {
+    /// <summary>Knows the topics that clients have created; null if the regions cannot be asked.</summary>
+    internal TopicInventory? Inventory { get; init; }
+
     /// <summary>The forecast for all clusters of a region.</summary>
     public Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel, bool acceptsRecent = false) =>
         PlanAsync(region, to, cancel, acceptsRecent, cluster: null);
@@ -28,7 +32,13 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
     /// <param name="acceptsRecent">Whether a long list of groups may come from a recent reading, instead of from the brokers.</param>
     /// <param name="cluster">The region's cluster that might be lost; null for all.</param>
     /// <returns>The forecast, or the reason why the request is invalid.</returns>
-    public async Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel, bool acceptsRecent, string? cluster)
+    public Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(
+        string? region, string? to, CancellationToken cancel, bool acceptsRecent, string? cluster) =>
+        PlanAsync(Audience.All, region, cluster, to, acceptsRecent, cancel);
+
+    /// <summary>The forecast for some tenants. It has nothing about other tenants.</summary>
+    internal async Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(
+        Audience audience, string? region, string? cluster, string? to, bool acceptsRecent, CancellationToken cancel)
     {
         foreach (var name in new[] { region, to ?? region })
         {
@@ -45,11 +55,11 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             return (why, null);
         }
 
-        bool IsLost(string tenant) => cluster is null || image.PlacementOf(lost, tenant) == cluster;
+        bool IsLost(string tenant) => audience.Sees(tenant) && (cluster is null || image.PlacementOf(lost, tenant) == cluster);
         var homes = image.Topics.Values.Where(topic => topic.Home == lost && IsLost(topic.Tenant.Name)).ToList();
         var bundles = image.BundlesAt(lost).Where(bundle => IsLost(bundle.Tenant.Name)).ToList();
         var mirrors = await moves.ReadMirrorsAsync(homes, cancel).ConfigureAwait(false);
-        var unadopted = moves.UnadoptedAsync(lost, homes, cancel);
+        var inventory = Inventory?.ReadAsync(lost, cluster, audience, cancel);
         var ofBundles = bundles.ToDictionary(static bundle => bundle.LogClusterName, bundle => mirrors.MostComplete(image.MembersOf(bundle)));
         var topics = homes.ConvertAll(topic =>
         {
@@ -63,16 +73,17 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         var silent = homes.SelectMany(topic => topic.Mirrors.Where(mirror => topic.CutOf(mirror) is null && !mirrors.IsUsable(topic, mirror))).Distinct();
         var report = peerOf(lost) is { } peer ? await peer.ReportAsync(cancel).ConfigureAwait(false) : null;
         var survey = report is { SilentSinceMs: null }
-            ? new ClientSurvey(ledger, peerOf) { WithRecent = true }.ListAsync(Audience.All, region, to, cancel) : null;
-        var known = acceptsRecent
-            ? (await groups.Recent.GetAsync(cancel).ConfigureAwait(false)).Value.All
-            : await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
+            ? new ClientSurvey(ledger, peerOf) { WithRecent = true }.ListAsync(audience, region, to, cancel) : null;
+        var known = await GroupsAsync(audience, acceptsRecent, cancel).ConfigureAwait(false);
         var clients = report is { SilentSinceMs: null } ? report.Clients.Where(c => IsLost(c.Tenant)) : null;
-        var atRisk = await unadopted.ConfigureAwait(false);
+        var (unmirrored, unlistedTopics) = inventory is null ? ([], []) : await inventory.ConfigureAwait(false);
+        var atRisk = unmirrored.ExceptBy(homes.Select(static one => (one.Tenant.Name, one.Name)), static one => (one.Tenant, one.Name))
+            .Select(static one => new PlannedFailover(one.Tenant, one.Name, To: null, one.Records ?? -1, LagMs: -1, [])).ToList();
+        var counts = unmirrored.ToLookup(static one => (one.Tenant, one.Name), static one => one.Records);
         string[] unknown = clients is null
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
-        unknown = [.. unknown, .. await differences.ConfigureAwait(false)];
+        unknown = [.. unknown, .. unlistedTopics, .. await differences.ConfigureAwait(false)];
         var listed = survey is null ? null : await survey.ConfigureAwait(false);
 
         // While all clusters answer, an application without a connection has ended.
@@ -95,8 +106,9 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         return (null, new(
             lost.Name,
             [
-                .. topics.Select(forecast => Describe(forecast.Topic, forecast.To, forecast.Replicas, mirrors.Gateways.Of(forecast.Topic).Ends)),
-                .. atRisk.Select(static topic => new PlannedFailover(topic.Tenant, topic.Topic, To: null, Records: -1, LagMs: -1, [])),
+                .. topics.Select(one => Describe(one.Topic, one.To, one.Replicas, mirrors.Gateways.Of(one.Topic).Ends))
+                    .Select(one => one with { Records = counts[(one.Tenant, one.Topic)].FirstOrDefault() ?? one.Records }),
+                .. atRisk,
             ],
             [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, followed[(forecast.Topic.Tenant.Name, forecast.Topic.Name)]))],
             [.. Describe(clients ?? [], applications ?? [], keepsGateways: cluster is not null)],
@@ -107,6 +119,17 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         {
             Applications = applications,
         });
+    }
+
+    private async Task<GroupList> GroupsAsync(Audience audience, bool acceptsRecent, CancellationToken cancel)
+    {
+        var index = acceptsRecent
+            ? (await groups.Recent.GetAsync(cancel).ConfigureAwait(false)).Value
+            : new(await groups.ListAsync(audience.Tenants is [var only] ? only : null, name: null, cancel).ConfigureAwait(false));
+
+        // A reason may have the names and addresses of the federation's machines.
+        string[] problems = index.Troubles(audience.Sees) is [] ? [] : ["the offsets of some groups: they cannot be read at the moment"];
+        return audience.Tenants is null ? index.All : index.All with { Troubles = problems };
     }
 
     private static IEnumerable<PlannedClients> Describe(

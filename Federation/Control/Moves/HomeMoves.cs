@@ -60,7 +60,15 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         {
             IsFailover = body.Failover, AcceptsLoss = body.AcceptLoss, AcceptsWait = body.AcceptWait is true, Transactions = WaitOf(body),
         };
-        await RegionDriver.RunAsync(request.Run, Effects, clock, cancel).ConfigureAwait(false);
+        try
+        {
+            await RegionDriver.RunAsync(request.Run, Effects, clock, cancel).ConfigureAwait(false);
+        }
+        catch (IOException e) when (request.Outcomes.Any(HasBegun))
+        {
+            return (FederationError.None, null, [.. request.Outcomes.Select(move => Interrupted(move, e.Message))]);
+        }
+
         var replicas = ReadDraining(chosen.Select(topic => ledger.Image.Topics.GetValueOrDefault(topic.ClusterName)).OfType<FederatedTopic>());
         var results = request.Outcomes.Select(move => request.MissingOffsets.TryGetValue(move.Topic.ClusterName, out var why)
             ? Result(move, replicas) with { State = "promoting", Reason = why }
@@ -109,7 +117,8 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
 
     /// <summary>The topics of bundles that a region has, and that are not federated. Empty if the region does not answer.</summary>
     /// <param name="topics">The bundles are those whose commit logs are among these.</param>
-    internal async Task<IEnumerable<StayingTopic>> UnadoptedAsync(RegionId region, IEnumerable<FederatedTopic> topics, CancellationToken cancel) => BundleTopics is null ? []
+    private async Task<IEnumerable<StayingTopic>> UnadoptedAsync(
+        RegionId region, IEnumerable<FederatedTopic> topics, CancellationToken cancel) => BundleTopics is null ? []
         : (await BundleTopics.AtRiskAsync(region, BundlesAmong(topics), cancel).ConfigureAwait(false)).Select(static topic => new StayingTopic(topic.Bundle.Tenant.Name, topic.Topic));
 
     /// <summary>The topics that bundles have left in their old homes, because they had not adopted them.</summary>
@@ -149,6 +158,27 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         MirrorReports reports = null!;
         await RegionDriver.RunAsync(_ => MirrorReports.Read(ledger.Image, topics, read => reports = read), Effects, clock, cancel).ConfigureAwait(false);
         return reports;
+    }
+
+    private bool HasBegun(TopicOutcome move) => move.Refusal is null
+        && ledger.Image.Topics.GetValueOrDefault(move.Topic.ClusterName) is { } now
+        && (now.Home != move.Topic.Home || now.Move is { IsCancelled: false });
+
+    /// <summary>What the ledger has of a move whose request has failed halfway.</summary>
+    private MoveResource Interrupted(TopicOutcome move, string why)
+    {
+        var (topic, failure) = (move.Topic, $"the request has failed: {why}");
+        if (HasBegun(move))
+        {
+            var result = Result(move, ReadDraining([]));
+            return result with { Reason = result.State == "done" ? $"its groups' offsets were not compared, because {failure}" : failure };
+        }
+
+        return new()
+        {
+            Tenant = topic.Tenant.Name, Topic = topic.Name, From = topic.Home.Name, To = move.To, State = "refused",
+            Reason = move.Refusal ?? failure,
+        };
     }
 
     private MoveResource Result(TopicOutcome move, MirrorReports replicas)

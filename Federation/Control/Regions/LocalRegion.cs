@@ -130,6 +130,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     internal LocalClusters Clusters { get; }
 
+    /// <summary>The control node of this process, for the topics that it remembers; null if there is none.</summary>
+    public ControlNode? Control { get; init; }
+
     /// <summary>The usage sheets of this process; null if it keeps none.</summary>
     public UsageFolder? Usage { get; init; }
 
@@ -269,8 +272,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => Clusters.CallGroupsAsync(call, cancel);
 
-    public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) =>
-        _applications.AnswerAsync(call) ?? AnswerAsync(call, cancel);
+    public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) => call is MeasureCall.ReadInventory read
+        ? Task.FromResult(new MeasureAnswer { Inventory = Control?.Inventory.Remembered(read.Cluster) ?? [] })
+        : _applications.AnswerAsync(call) ?? AnswerAsync(call, cancel);
 
     private Task<MeasureAnswer> AnswerAsync(MeasureCall call, CancellationToken cancel) =>
         call is MeasureCall.OfClusters question ? ClusterQuestions.AnswerAsync(Clusters, question, cancel)

@@ -24,7 +24,9 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
         return new([]) { Local = [.. topics], Unreachable = [.. answers.Select(static answer => answer.Failure).OfType<UnreachableRegion>().Distinct()] };
     }
 
-    private async Task<(IReadOnlyList<LocalTopicResource> Topics, UnreachableRegion? Failure)> ReadAsync(RegionId region, string cluster, CancellationToken cancel)
+    /// <summary>The topics of one cluster.</summary>
+    public async Task<(IReadOnlyList<LocalTopicResource> Topics, UnreachableRegion? Failure)> ReadAsync(
+        RegionId region, string cluster, CancellationToken cancel)
     {
         try
         {

@@ -12,6 +12,7 @@ using Federation.Control.Quotas;
 using Federation.Control.Regions;
 using Federation.Control.Restoring;
 using Federation.Control.Topics;
+using Federation.Control.Topics.Inventory;
 using Federation.Core.Health;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
@@ -31,6 +32,7 @@ internal sealed class ControlPart : IRegionPart
     private readonly RegionContext _context;
     private EventRelay? _events;
     private FindingMetrics? _findings;
+    private InventoryRefresher? _inventory;
     private AuditPeers? _auditPeers;
     private RegionHttp? _http;
 
@@ -49,6 +51,7 @@ internal sealed class ControlPart : IRegionPart
         {
             SecureConnections = context.Federation.SecureConnections,
             Usage = context.Federation.Usage,
+            Control = context.Federation.Control,
         };
         context.Federation.Peers.Add(region);
         var part = new ControlPart(region, context);
@@ -82,6 +85,7 @@ internal sealed class ControlPart : IRegionPart
             part._events = EventRelay.Start(events, role.Events, part._onboarder, context.Federation.Loggers.CreateLogger("audit"));
             part._findings = new(
                 events.Examine, () => context.Federation.IsStarted() && context.IsActive, context.Clock, context.Logger("control"));
+            part._inventory = new(context.Federation.Control, context.Clock, context.Logger("control"));
             part._auditPeers = context.Federation.Node is { } node
                 ? new(context.Ledger, RegionNode.KeyOf(context.Region.Name, node), context.Federation.SecureConnections, context.Clock)
                 : null;
@@ -129,6 +133,7 @@ internal sealed class ControlPart : IRegionPart
         }
 
         _auditPeers?.Dispose();
+        await (_inventory?.DisposeAsync() ?? default).ConfigureAwait(false);
         await (_findings?.DisposeAsync() ?? default).ConfigureAwait(false);
         if (_events is { } events)
         {

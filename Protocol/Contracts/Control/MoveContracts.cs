@@ -124,12 +124,19 @@ public sealed record MoveList(MoveResource[] Moves)
     /// <summary>The topics that keep their home in the region `from`, because they have no mirror. Only `POST /v1/moves?staying=true` has this member, and only if there are some.</summary>
     public StayingTopic[]? Staying { get; init; }
 
+    /// <summary>Why <see cref="Staying"/> may be incomplete; absent if it is complete.</summary>
+    public string[]? Unknown { get; init; }
+
     /// <inheritdoc cref="PageResource"/>
     public PageResource? Page { get; init; }
 }
 
 /// <summary>A topic that a drain or a failover of its home's region has not moved.</summary>
-public sealed record StayingTopic(string Tenant, string Topic);
+public sealed record StayingTopic(string Tenant, string Topic)
+{
+    /// <summary>How many records it has, or had at the region's last answer; absent if unknown.</summary>
+    public long? Records { get; init; }
+}
 
 /// <summary>Answer of `GET /v1/moves/plan`: what a failover of a region would do now.</summary>
 /// <param name="Groups">The groups that would read records again.</param>
@@ -144,7 +151,7 @@ public sealed record FailoverPlan(
 
 /// <summary>What a failover would do to a topic.</summary>
 /// <param name="To">The new home; absent if no other region has a usable replica, so that the topic would accept no writes.</param>
-/// <param name="Records">How many records the new home would lack, as far as it knows; -1 if unknown.</param>
+/// <param name="Records">How many records the new home would lack, as far as it knows; without a mirror, all; -1 if unknown.</param>
 /// <param name="LagMs">The oldest of these records is this old; 0 if there are none, -1 if unknown.</param>
 /// <param name="AtRisk">The offsets of these records.</param>
 public sealed record PlannedFailover(string Tenant, string Topic, string? To, long Records, long LagMs, AtRiskResource[] AtRisk);

@@ -24,7 +24,15 @@ public sealed record RestoreBody
 
 /// <summary>Answer of `POST /v1/restore`.</summary>
 /// <param name="OtherOwner">The id of the cluster that owned the bucket before the request; absent if it was this one.</param>
-public sealed record RestoreReport(string Region, string? OtherOwner, RestoredTopic[] Topics);
+public sealed record RestoreReport(string Region, string? OtherOwner, RestoredTopic[] Topics)
+{
+    /// <summary>Topics that clients had created, and that neither the cluster nor the bucket has; absent if none is known.</summary>
+    public MissingTopic[]? Missing { get; init; }
+}
+
+/// <summary>A topic that is lost, unless a client has deleted it since it was last seen.</summary>
+/// <param name="Records">How many it had then; absent if unknown.</param>
+public sealed record MissingTopic(string Tenant, string Name, long? Records, long SeenMs);
 
 /// <summary>A topic that the bucket has, or that the region has lost.</summary>
 /// <param name="Id">Its objects are below topics/ID/ in the bucket.</param>

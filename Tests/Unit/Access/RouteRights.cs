@@ -58,7 +58,7 @@ internal static class RouteRights
         [Right.SeeFederation] =
         [
             "GET /metrics", "GET /v1/brokers", "GET /v1/cluster", "GET /v1/clusters", "GET /v1/control", "GET /v1/mirrors/limits",
-            "GET /v1/mirrors/processes", "GET /v1/moves/plan", "GET /v1/nodes", "GET /v1/regions/{region}/removal",
+            "GET /v1/mirrors/processes", "GET /v1/nodes", "GET /v1/regions/{region}/removal",
             "GET /v1/tenant-moves", "GET /v1/tenants/{tenant}/regions/{region}/removal", "GET /v1/tenants/{tenant}/removal",
         ],
         [Right.ChangeFederation] =
@@ -78,7 +78,7 @@ internal static class RouteRights
             "GET /v1/audit", "GET /v1/bundles", "GET /v1/bundles/{name}", "GET /v1/dead-letters", "GET /v1/differences", "GET /v1/doctor",
             "GET /v1/drills", "GET /v1/tenants/{tenant}/drills/{number}",
             "GET /v1/export", "GET /v1/groups", "GET /v1/groups/{name}", "GET /v1/groups/{name}/lag", "GET /v1/groups/{name}/limits",
-            "GET /v1/clients", "GET /v1/clients/rules",
+            "GET /v1/clients", "GET /v1/clients/rules", "GET /v1/moves/plan",
             "GET /v1/mirrors", "GET /v1/mirrors/links", "GET /v1/moves", "GET /v1/onboardings/{tenant}", "GET /v1/quotas",
             "GET /v1/quotas/usage", "GET /v1/regions", "GET /v1/status", "GET /v1/tenants", "GET /v1/tenants/{tenant}",
             "GET /v1/tenants/{tenant}/acls", "GET /v1/tenants/{tenant}/clients", "GET /v1/tenants/{tenant}/credentials",

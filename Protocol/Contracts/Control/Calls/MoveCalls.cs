@@ -13,9 +13,10 @@ internal static class MoveCalls
     public static ControlCall<MoveList> Cancel(string topic, string? tenant) =>
         ControlCall.Delete($"/v1/moves/{topic}", MoveJson.Default.MoveList).With("tenant", tenant);
 
-    public static ControlCall<FailoverPlan> Plan(string? region, string? to = null, string? cluster = null, bool recent = false) =>
+    public static ControlCall<FailoverPlan> Plan(
+        string? region, string? to = null, string? cluster = null, bool recent = false, string? tenant = null) =>
         ControlCall.Get($"/v1/moves/plan", MoveJson.Default.FailoverPlan).With("region", region).With("to", to).With("cluster", cluster)
-            .With("recent", recent);
+            .With("recent", recent).With("tenant", tenant);
 
     public static ControlCall<MoveList> CloseLoss(string topic, string region, string? tenant) =>
         ControlCall.Delete($"/v1/moves/{topic}/losses/{region}", MoveJson.Default.MoveList).With("tenant", tenant);

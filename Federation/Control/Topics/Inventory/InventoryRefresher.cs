@@ -1,0 +1,26 @@
+using Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Federation.Control.Topics.Inventory;
+
+/// <summary>Keeps a control node's list of the topics without a mirror up to date. Standbys run it too.</summary>
+public sealed class InventoryRefresher : IAsyncDisposable
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PausePerTopic = TimeSpan.FromMilliseconds(10);
+
+    private readonly BackgroundLoop _loop;
+    private bool _hasWaited;
+
+    /// <summary>Starts the work. Disposing it stops that.</summary>
+    public InventoryRefresher(ControlNode control, Clock clock, ILogger logger)
+    {
+        _loop = new("listing the topics without a mirror", MinPause, clock, logger);
+        _loop.Start(async cancel => Interlocked.Exchange(ref _hasWaited, true)
+            ? MinPause + (PausePerTopic * await control.Inventory.RefreshAllAsync(cancel).ConfigureAwait(false))
+            : FirstPause);
+    }
+
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+}

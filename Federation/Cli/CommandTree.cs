@@ -12,11 +12,16 @@ namespace Federation.Cli;
 /// <summary>All commands of `fed`, as a noun and a verb.</summary>
 internal static class CommandTree
 {
-    private static readonly Option<string> Url = new("--url")
+    public static readonly Option<string?> Url = new("--url")
     {
-        Description = "HTTP address of a region (or FED_URL)",
+        Description = $"HTTP address of a region (or FED_URL; default: the profile's, or {HttpAddress.Default})",
         Recursive = true,
-        DefaultValueFactory = _ => HttpAddress.FromEnvironment(),
+    };
+
+    public static readonly Option<string?> ProfileOption = new("--profile")
+    {
+        Description = "The profile with the regions and the sign-in, or none (or FED_PROFILE; default: that of `fed profile use`)",
+        Recursive = true,
     };
 
     private static readonly Option<string> Format = new("--output", "-o")
@@ -40,6 +45,7 @@ internal static class CommandTree
             new HelpOption { Action = new HelpWithExamples() },
             new VersionOption(),
             Url,
+            ProfileOption,
             Format,
             OtherProgram("up", "Runs several regions in one process, for development and tests: fed up --help"),
             OtherProgram("run", "Runs a region, or some of its roles, on a machine: fed run --help"),
@@ -76,6 +82,7 @@ internal static class CommandTree
             Capacity.CapacityCommand.Build(),
             InitCommand.Build(),
             CertCommand.Build(),
+            Profiles.ProfileCommands.Build(),
             OperatorCommand.Build(),
             AccessCommands.BuildWhoAmI(),
             AccessCommands.BuildAudit(),
@@ -88,7 +95,9 @@ internal static class CommandTree
         .Runs((_, _) => throw new CliException($"`fed {name}` is another program: write all options after `fed {name}`", ExitCode.Usage));
 
     /// <summary>Runs a command line and returns the program's exit code.</summary>
-    public static async Task<int> RunAsync(string[] args, InvocationConfiguration? configuration = null)
+    /// <param name="variables">The environment; null for that of the process.</param>
+    public static async Task<int> RunAsync(
+        string[] args, InvocationConfiguration? configuration = null, Func<string, string?>? variables = null)
     {
         configuration ??= new();
         string[] words;
@@ -116,7 +125,7 @@ internal static class CommandTree
             return ExitCode.Usage;
         }
 
-        var code = await parsed.InvokeAsync(configuration).ConfigureAwait(false);
+        var code = await parsed.InvokeAsync(new Invocation(parsed, configuration, variables)).ConfigureAwait(false);
         return parsed.Errors.Count > 0 ? ExitCode.Usage : code;
     }
 
@@ -131,8 +140,12 @@ internal static class CommandTree
         ? command.Options.Concat(OptionsOf(parent).Where(static option => option.Recursive))
         : command.Options;
 
-    /// <summary>The HTTP address of a region, as the user gave it.</summary>
-    public static string UrlOf(ParseResult parsed) => parsed.GetValue(Url)!;
+    /// <summary>The HTTP address of the region in use.</summary>
+    public static string UrlOf(ParseResult parsed) => Invocation.Of(parsed).Regions.Address.OriginalString;
+
+    /// <summary>The word after an option, also if the command line has errors; null if there is none.</summary>
+    public static string? TextOf(ParseResult parsed, Option option) =>
+        parsed.GetResult(option)?.Tokens is [var word, ..] ? word.Value : null;
 
     /// <summary>table or json.</summary>
     public static string FormatOf(ParseResult parsed) => parsed.GetValue(Format)!;
@@ -160,7 +173,7 @@ internal static class CommandTree
     public static Command Does(this Command command, Func<ControlClient, ParseResult, string, CancellationToken, Task<int>> action) =>
         command.Runs(async (parsed, cancel) =>
         {
-            using var client = new ControlClient(HttpAddress.Parse(UrlOf(parsed)));
+            using var client = Invocation.Of(parsed).OpenControl();
             try
             {
                 var code = await action(client, parsed, parsed.GetValue(Format)!, cancel).ConfigureAwait(false);

@@ -39,11 +39,12 @@ internal static class DoctorCommand
 
     private static async Task<DoctorReport> ExamineAsync(ParseResult parsed, CancellationToken cancel)
     {
-        var (address, tenant, type) = (HttpAddress.Parse(CommandTree.UrlOf(parsed)), parsed.GetValue(Tenant), TrafficJson.Default.DoctorReport);
-        var file = parsed.GetValue(Credential) ?? (!OperatorToken.IsSet && Environment.GetEnvironmentVariable("FED_CREDENTIAL") is { Length: > 0 } named ? new FileInfo(named) : null);
+        var (run, tenant, type) = (Invocation.Of(parsed), parsed.GetValue(Tenant), TrafficJson.Default.DoctorReport);
+        var file = parsed.GetValue(Credential) ?? (
+            !OperatorToken.IsIn(run.Variable) && run.Variable("FED_CREDENTIAL") is { Length: > 0 } named ? new FileInfo(named) : null);
         if (file is null)
         {
-            using var control = new ControlClient(address);
+            using var control = run.OpenControl();
             return (await control.SendAsync(TrafficCalls.Doctor(tenant), cancel).ConfigureAwait(false)).Value;
         }
 
@@ -54,7 +55,7 @@ internal static class DoctorCommand
         }
 
         var password = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{credential.Username}:{credential.Password}")));
-        using var client = new ControlClient(address, password, credential.Ca);
+        using var client = run.OpenControl(password, credential.Ca);
         return (await client.SendAsync(ControlCall.Get($"/kafka/doctor", type), cancel).ConfigureAwait(false)).Value;
     }
 

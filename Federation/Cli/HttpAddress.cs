@@ -3,7 +3,7 @@ namespace Federation.Cli;
 /// <summary>The HTTP address of a region or of a schema registry, as users write it.</summary>
 internal static class HttpAddress
 {
-    private const string Default = "http://127.0.0.1:8080";
+    public const string Default = "http://127.0.0.1:8080";
 
     /// <summary>The address in FED_URL; without one, that of the first region of `fed up`.</summary>
     public static string FromEnvironment() => Environment.GetEnvironmentVariable("FED_URL") is { Length: > 0 } url ? url : Default;

@@ -8,17 +8,18 @@ namespace Federation.Cli;
 
 /// <summary>
 /// What proves to the control API who the operator is: the token from FED_TOKEN or from the file that FED_TOKEN_FILE names, or the certificate in the files that FED_CERTIFICATE and
-/// FED_KEY name.
+/// FED_KEY name. The parameter `settings` looks up these variables; null stands for the environment of the process.
 /// </summary>
 internal static class OperatorToken
 {
     /// <summary>Whether the environment has a token or a certificate.</summary>
-    public static bool IsSet => Read() is { Length: > 0 } || Environment.GetEnvironmentVariable("FED_CERTIFICATE") is { Length: > 0 };
+    public static bool IsIn(Func<string, string?> settings) =>
+        Read(settings) is { Length: > 0 } || settings("FED_CERTIFICATE") is { Length: > 0 };
 
     /// <summary>Adds the token, if there is one, to a client's requests. Throws <see cref="InvalidDataException"/> if the file cannot be read, or has more than a token.</summary>
-    public static HttpClient Add(HttpClient client)
+    public static HttpClient Add(HttpClient client, Func<string, string?>? settings = null)
     {
-        if (Read() is { Length: > 0 } token)
+        if (Read(settings ?? Environment.GetEnvironmentVariable) is { Length: > 0 } token)
         {
             if (token.Contains('\n', StringComparison.Ordinal))
             {
@@ -36,11 +37,12 @@ internal static class OperatorToken
     /// A handler with the operator's certificate, if there is one, for servers that ask for it. If FED_AUTHORITY names a file, it trusts only the CA certificates in that file.
     /// Throws <see cref="InvalidDataException"/> if the files cannot be used.
     /// </summary>
-    public static SocketsHttpHandler NewHandler()
+    public static SocketsHttpHandler NewHandler(Func<string, string?>? settings = null)
     {
-        var trust = Environment.GetEnvironmentVariable("FED_AUTHORITY") is { Length: > 0 } authority ? TrustIn(authority) : null;
-        var handler = Environment.GetEnvironmentVariable("FED_CERTIFICATE") is { Length: > 0 } file
-            ? NewHandler(file, Environment.GetEnvironmentVariable("FED_KEY") is { Length: > 0 } key ? key : file)
+        settings ??= Environment.GetEnvironmentVariable;
+        var trust = settings("FED_AUTHORITY") is { Length: > 0 } authority ? TrustIn(authority) : null;
+        var handler = settings("FED_CERTIFICATE") is { Length: > 0 } file
+            ? NewHandler(file, settings("FED_KEY") is { Length: > 0 } key ? key : file)
             : new();
         handler.SslOptions.CertificateChainPolicy = trust;
         return handler;
@@ -81,14 +83,14 @@ internal static class OperatorToken
         }
     }
 
-    private static string? Read()
+    private static string? Read(Func<string, string?> settings)
     {
-        if (Environment.GetEnvironmentVariable("FED_TOKEN") is { Length: > 0 } token)
+        if (settings("FED_TOKEN") is { Length: > 0 } token)
         {
             return token.Trim();
         }
 
-        if (Environment.GetEnvironmentVariable("FED_TOKEN_FILE") is not { Length: > 0 } file)
+        if (settings("FED_TOKEN_FILE") is not { Length: > 0 } file)
         {
             return null;
         }

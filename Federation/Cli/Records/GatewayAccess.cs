@@ -91,7 +91,7 @@ internal sealed class GatewayAccess : IDisposable
         }
         else if (bootstrap is null && needsGateway)
         {
-            (config.BootstrapServers, region) = await FindOpenListenerAsync(CommandTree.UrlOf(parsed), region, cancel).ConfigureAwait(false);
+            (config.BootstrapServers, region) = await FindOpenListenerAsync(Invocation.Of(parsed), region, cancel).ConfigureAwait(false);
         }
 
         if (bootstrap is not null)
@@ -156,16 +156,17 @@ internal sealed class GatewayAccess : IDisposable
         return settings;
     }
 
-    private static async Task<(string Bootstrap, string Region)> FindOpenListenerAsync(string url, string? name, CancellationToken cancel)
+    private static async Task<(string Bootstrap, string Region)> FindOpenListenerAsync(
+        Invocation run, string? name, CancellationToken cancel)
     {
         const string WithCredential = "`fed credential create NAME --tenant TENANT -o json > FILE` writes a credential, and --credential FILE uses it";
-        var address = HttpAddress.Parse(url);
-        using var control = new ControlClient(address);
+        var address = await run.Regions.ChooseAsync(isRegional: name is null, cancel).ConfigureAwait(false);
+        using var control = run.OpenControl();
         try
         {
-            var regions = (await control.SendAsync(RegionCalls.List(), cancel).ConfigureAwait(false)).Value.Regions;
+            var regions = (await control.SendAsync(RegionCalls.List().Regional(name is null), cancel).ConfigureAwait(false)).Value.Regions;
             var own = Array.Find(regions, region => Uri.TryCreate(region.Http, UriKind.Absolute, out var http) && http.Authority == address.Authority)?.Name;
-            name ??= own ?? (await control.SendAsync(RegionCalls.Status(), cancel).ConfigureAwait(false)).Value.SeenFrom;
+            name ??= own ?? (await control.SendAsync(RegionCalls.Status().Regional(), cancel).ConfigureAwait(false)).Value.SeenFrom;
             var found = Array.Find(regions, region => region.Name == name)
                 ?? throw new CliException($"there is no region {name}{Spelling.Hint(name, [.. regions.Select(static region => region.Name)])}", ExitCode.NotFound);
             return found.Kafka.Length > 0 ? (found.Kafka, name) : throw new CliException($"clients need a credential in region {name}: {WithCredential}", ExitCode.Usage);

@@ -62,6 +62,7 @@ internal static class FederationStatus
         [.. findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Text)])
     {
         SignIn = region.SignIn?.Address,
+        Https = region.Https?.OriginalString,
     };
 
     private static FindingResource Describe(Finding finding) => new(

@@ -31,7 +31,7 @@ internal sealed partial class ConfigFile
     private static readonly HashSet<string> Others =
     [
         "FED_URL", "FED_TOKEN", "FED_TOKEN_FILE", "FED_CERTIFICATE", "FED_KEY", "FED_AUTHORITY", "FED_REGISTRY", "FED_REGISTRY_USER",
-        "FED_REGISTRY_TOKEN", ServiceData.Variable,
+        "FED_REGISTRY_TOKEN", "FED_CREDENTIAL", "FED_PROFILE", "FED_PROFILE_FILE", "FED_TENANT", ServiceData.Variable,
     ];
 
     private readonly string _name;

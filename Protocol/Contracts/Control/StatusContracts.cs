@@ -33,6 +33,9 @@ public sealed record RegionStatus(string Name, string State, DateTimeOffset? Sin
 {
     /// <summary>The Kafka listener at which tenants' clients sign in, host:port; absent if the region has none.</summary>
     public string? SignIn { get; init; }
+
+    /// <summary>The region's HTTP address with TLS; absent if it has none.</summary>
+    public string? Https { get; init; }
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

@@ -11,7 +11,8 @@ internal static class BundleCalls
 
     public static ControlCall<BundleResource> Create(string? tenant, BundleWish body) =>
         ControlCall.Post($"/v1/bundles", BundleJson.Default.BundleResource).With("tenant", tenant)
-            .WithBody(body, BundleJson.Default.BundleWish);
+            .WithBody(body, BundleJson.Default.BundleWish)
+            .Regional(body.Home is null);
 
     public static ControlCall<BundleResource> Alter(string name, string? tenant, AlterBundleBody body) =>
         ControlCall.Patch($"/v1/bundles/{name}", BundleJson.Default.BundleResource).With("tenant", tenant)

@@ -20,26 +20,26 @@ internal static class ClusterCalls
 
     public static ControlCall<ClusterResource> Describe(string? topic = null, string? tenant = null, string? cluster = null) =>
         ControlCall.Get($"/v1/cluster", ClusterJson.Default.ClusterResource).With("topic", topic).With("tenant", tenant)
-            .With("cluster", cluster);
+            .With("cluster", cluster).Regional();
 
     public static ControlCall<ReplicaMoveList> MoveReplicas(MoveReplicasBody body, int? atMost = null, string? cluster = null) =>
         ControlCall.Post($"/v1/cluster/moves", ClusterJson.Default.ReplicaMoveList).With("atMost", atMost).With("cluster", cluster)
-            .WithBody(body, ClusterJson.Default.MoveReplicasBody);
+            .WithBody(body, ClusterJson.Default.MoveReplicasBody).Regional();
 
     public static ControlCall<ReplicaMoveList> CancelMoves(string? topic = null, string? tenant = null, string? cluster = null) =>
         ControlCall.Delete($"/v1/cluster/moves", ClusterJson.Default.ReplicaMoveList).With("topic", topic).With("tenant", tenant)
-            .With("cluster", cluster);
+            .With("cluster", cluster).Regional();
 
     public static ControlCall<ClusterResource> ElectLeaders(string? topic = null, string? tenant = null, string? cluster = null) =>
         ControlCall.Post($"/v1/cluster/leaders", ClusterJson.Default.ClusterResource).With("topic", topic).With("tenant", tenant)
-            .With("cluster", cluster);
+            .With("cluster", cluster).Regional();
 
     public static ControlCall<ClusterResource> SetMinInSync(int value, string? cluster = null) =>
         ControlCall.Post($"/v1/cluster/min-insync-replicas", ClusterJson.Default.ClusterResource).With("value", value)
-            .With("cluster", cluster);
+            .With("cluster", cluster).Regional();
 
     public static ControlCall<BrokerList> Brokers() => ControlCall.Get($"/v1/brokers", TrafficJson.Default.BrokerList);
 
     public static ControlCall<RestoreReport> Restore(RestoreBody body) =>
-        ControlCall.Post($"/v1/restore", RestoreJson.Default.RestoreReport).WithBody(body, RestoreJson.Default.RestoreBody);
+        ControlCall.Post($"/v1/restore", RestoreJson.Default.RestoreReport).WithBody(body, RestoreJson.Default.RestoreBody).Regional();
 }

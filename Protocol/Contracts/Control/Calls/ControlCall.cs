@@ -11,6 +11,9 @@ internal sealed record ControlCall<T>(HttpMethod Method, string Path, JsonTypeIn
     /// <summary>JSON; null if the request has no body.</summary>
     public byte[]? Body { get; private init; }
 
+    /// <summary>Whether the request would mean something else in another region.</summary>
+    public bool IsRegional { get; private init; }
+
     /// <summary>The path with the parameters.</summary>
     public string Target => Path + Query;
 
@@ -29,6 +32,8 @@ internal sealed record ControlCall<T>(HttpMethod Method, string Path, JsonTypeIn
 
     public ControlCall<T> With(string name, IEnumerable<string>? values) =>
         (values ?? []).Aggregate(this, (call, value) => call.With(name, value));
+
+    public ControlCall<T> Regional(bool isRegional = true) => this with { IsRegional = isRegional };
 
     public ControlCall<T> WithBody<TBody>(TBody body, JsonTypeInfo<TBody> type) =>
         this with { Body = JsonSerializer.SerializeToUtf8Bytes(body, type) };

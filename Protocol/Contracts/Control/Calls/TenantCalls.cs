@@ -14,7 +14,8 @@ internal static class TenantCalls
 
     public static ControlCall<OnboardingResource> Onboard(OnboardTenantBody body) =>
         ControlCall.Post($"/v1/onboardings", OnboardingJson.Default.OnboardingResource).With("steps", true).With("registries", true)
-            .With("records", true).WithBody(body, OnboardingJson.Default.OnboardTenantBody);
+            .With("records", true).WithBody(body, OnboardingJson.Default.OnboardTenantBody)
+            .Regional(body.Topics?.Any(static topic => topic.Home is null) == true);
 
     public static ControlCall<OnboardingStateResource> Onboarding(string tenant) =>
         ControlCall.Get($"/v1/onboardings/{tenant}", OnboardingJson.Default.OnboardingStateResource);
@@ -23,7 +24,8 @@ internal static class TenantCalls
         ControlCall.Post($"/v1/imports", ImportJson.Default.TenantImportResource).WithBody(body, ImportJson.Default.ImportTenantBody);
 
     public static ControlCall<ApplyResult> Apply(ApplyBody body) =>
-        ControlCall.Post($"/v1/apply", ApplyJson.Default.ApplyResult).WithBody(body, ApplyJson.Default.ApplyBody);
+        ControlCall.Post($"/v1/apply", ApplyJson.Default.ApplyResult).WithBody(body, ApplyJson.Default.ApplyBody)
+            .Regional(body.Tenants?.Any(LacksHome) == true);
 
     public static ControlCall<ExportResult> Export(string? tenant = null) =>
         ControlCall.Get($"/v1/export", ApplyJson.Default.ExportResult).With("tenant", tenant);
@@ -51,4 +53,9 @@ internal static class TenantCalls
 
     public static ControlCall<PolicyList> SetPolicy(string tenant, SetPolicyBody body) =>
         ControlCall.Post($"/v1/tenants/{tenant}/policies", TenantJson.Default.PolicyList).WithBody(body, TenantJson.Default.SetPolicyBody);
+
+    /// <summary>A new topic or bundle without a home gets the region that is asked.</summary>
+    private static bool LacksHome(TenantWish tenant) =>
+        tenant.Topics?.Any(static topic => topic is { Home: null, ActiveActive: null }) == true
+        || tenant.Bundles?.Any(static bundle => bundle is { Home: null }) == true;
 }

@@ -17,7 +17,8 @@ internal static class TopicCalls
         ControlCall.Get($"/v1/topics/{name}/partitions", ClusterJson.Default.PartitionList).With("tenant", tenant);
 
     public static ControlCall<TopicResource> Create(CreateTopicBody body) =>
-        ControlCall.Post($"/v1/topics", ControlJson.Default.TopicResource).WithBody(body, ControlJson.Default.CreateTopicBody);
+        ControlCall.Post($"/v1/topics", ControlJson.Default.TopicResource).WithBody(body, ControlJson.Default.CreateTopicBody)
+            .Regional(body is { Home: null, ActiveActive: null });
 
     public static ControlCall<TopicResource> Alter(string name, string? tenant, AlterTopicBody body) =>
         ControlCall.Patch($"/v1/topics/{name}", ControlJson.Default.TopicResource).With("tenant", tenant)

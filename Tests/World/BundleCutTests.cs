@@ -56,6 +56,8 @@ public sealed class BundleCutTests
             file.SetLength(length);
         }
 
+        // The broker would restore them from its journal. After a kill, the other segments are complete without it.
+        Array.ForEach(Directory.GetFiles(regions["us"][1].DataFolder, "*.journal", SearchOption.AllDirectories), File.Delete);
         await Task.WhenAll(regions["us"].StartAsync(), regions["ap"].StartAsync());
         await regions.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss");
         Assert.Equal(3, CommittedOffset(regions.Gateway("us")));

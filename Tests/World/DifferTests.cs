@@ -18,8 +18,16 @@ public sealed class DifferTests(ITestOutputHelper output)
     // How often scenarios with a finding are run once more: see DifferRun.Findings.
     private const int Repeats = 3;
 
-    // With an interval, the answers of both brokers depend on how much time passes between two steps of a scenario.
-    private const string AssignsAtOnce = "group.consumer.assignment.interval.ms=0";
+    private static readonly string[] ForBoth =
+    [
+        // With an interval, the answers of both brokers depend on how much time passes between two steps of a scenario.
+        "--set", "group.consumer.assignment.interval.ms=0",
+
+        // Our defaults for these grow with the machine.
+        "--set", "max.incremental.fetch.session.cache.slots=1000",
+        "--set", "num.replica.fetchers=1",
+        "--set", "log.cleaner.threads=1",
+    ];
 
     // What the oracle's start script sets for a single broker; both must have the same, and tell the same sources for it.
     private static readonly string[] AsTheOracle =
@@ -47,12 +55,13 @@ public sealed class DifferTests(ITestOutputHelper output)
 
         // Kafka shows records to consumers when the system has them. With --flush batch they are shown when they are on the disk, which a fetch right behind an
         // acks=1 answer may come before.
-        await using var broker = new BrokerProcess(folder, ["--flush", "os", "--set", AssignsAtOnce, .. AsTheOracle.SelectMany(setting => new[] { "--set", setting })]);
+        await using var broker = new BrokerProcess(
+            folder, ["--flush", "os", .. ForBoth, .. AsTheOracle.SelectMany(setting => new[] { "--set", setting })]);
         try
         {
             await broker.StartAsync();
             var only = Environment.GetEnvironmentVariable("DIFFER_ONLY") ?? scenarios;
-            var reports = await CompareAsync(broker.Bootstrap, only, [Allowed], output, "--set", AssignsAtOnce);
+            var reports = await CompareAsync(broker.Bootstrap, only, [Allowed], output, ForBoth);
             if (only == Scenarios)
             {
                 var unused = Unused(Allowed, reports);

@@ -238,7 +238,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     internal async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, bool mustExist, bool isDryRun, CancellationToken cancel)
     {
         Guid? adopted = null;
-        if (Preview(command) is { Error: FederationError.None, Topic: { } wanted })
+        if (Preview(command with { ExistsInHome = adopt }) is { Error: FederationError.None, Topic: { } wanted })
         {
             if (options.PeerOf(wanted.Home) is not { } home)
             {
@@ -253,7 +253,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
             var verdict = await home.TryTopicAsync(wanted, cancel).ConfigureAwait(false);
             if (verdict.Error == ErrorCode.TopicAlreadyExists && adopt)
             {
-                command = command with { Partitions = verdict.Partitions > 0 ? verdict.Partitions : wanted.Partitions };
+                command = command with { Partitions = verdict.Partitions > 0 ? verdict.Partitions : wanted.Partitions, ExistsInHome = true };
                 adopted = verdict.TopicId;
             }
             else if (verdict.Error != ErrorCode.None)

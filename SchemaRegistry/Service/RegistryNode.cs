@@ -173,6 +173,7 @@ public sealed class RegistryNode : IAsyncDisposable
         var handler = new RegistryHttp(options.Directory, registries, metrics, options.Loggers.CreateLogger("SchemaRegistry.Http"))
         {
             OldRegistryOf = options.OldRegistryOf,
+            HomeOf = options.HomeOf,
         };
         var isOpen = options.Directory.IsOpen;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

@@ -16,6 +16,12 @@ public readonly record struct WriteHome(bool IsHere, Uri? Registry)
     /// <summary>If this region writes: the fencing epoch of the log's last failover, which may have lost schemas; 0 if there was none.</summary>
     public long LastFailover { get; init; }
 
+    /// <summary>This region may not store the tenant's schemas, so the home answers all requests.</summary>
+    internal bool ServesReads { get; init; }
+
+    /// <summary>The tenant's schemas have to stay in certain regions. The region of an exporter's target is unknown.</summary>
+    internal bool ForbidsExports { get; init; }
+
     public static WriteHome Here => new(IsHere: true, null);
 
     public static WriteHome Unknown => default;

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Tests.World;
 
-/// <summary>Runs Samples/CountOrders.java, a Kafka Streams application with exactly_once_v2, in a bundle.</summary>
+/// <summary>Runs Samples/CountOrders.java, a Kafka Streams application with exactly_once_v2, in a bundle and with a policy.</summary>
 public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const string Orders = "orders";
@@ -67,6 +67,34 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
         // A count that was too high and then corrected, or the reverse, would show here.
         Assert.All(totals.Read().GroupBy(static total => total.Message.Key), static all => Assert.Equal(all.Select(Count).Distinct().Order(), all.Select(Count)));
         output.WriteLine($"{orders.Read().Count} orders, {totals.Read().Count} updates of their counts");
+    }
+
+    [Fact]
+    public async Task With_the_policy_the_topics_of_an_application_are_mirrored_without_a_further_command()
+    {
+        RealParts.Program("javac");
+        var libraries = Path.Combine(Path.GetDirectoryName(RealParts.SharedFile("peers/kafka/README.md"))!, "libs", "*");
+        await _federation.StartAsync();
+        _tenant = await _federation.NewTenantAsync();
+        await _federation.FedAsync("us", "policy", "set", _tenant.Credential.Tenant, "mirrors=us");
+        using var home = new AdminClientBuilder(_tenant.Client("eu")).Build();
+        await home.CreateTopicsAsync(
+            [new() { Name = Orders, NumPartitions = Partitions }, new() { Name = Totals, NumPartitions = Partitions }]);
+        await using var application = await StartAsync("eu", libraries);
+        using var producer = NewProducer("eu");
+        Write(producer, "eu");
+
+        using var mirror = new AdminClientBuilder(_tenant.Client("us")).Build();
+        List<string> topics = [];
+        await Wait.UntilClientSeesAsync(
+            () => (topics = mirror.GetMetadata(Wait.Limit).Topics.ConvertAll(static topic => topic.Topic)).Count == 4,
+            () => $"us has {string.Join(", ", topics)}\n{application}\n{_federation.Output}");
+        Assert.Single(topics, static topic => topic.EndsWith("-repartition", StringComparison.Ordinal));
+        foreach (var topic in new[] { Orders, Totals, topics.Single(static one => one.EndsWith("-changelog", StringComparison.Ordinal)) })
+        {
+            using var records = new CommittedRecords(_tenant.Client("us"), topic, Partitions);
+            await Wait.UntilClientSeesAsync(() => records.Read().Count == Customers, () => $"{topic}: {application}\n{_federation.Output}");
+        }
     }
 
     public async ValueTask DisposeAsync()

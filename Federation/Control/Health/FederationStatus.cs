@@ -29,6 +29,7 @@ internal static class FederationStatus
             .. regions.SelectMany(region => RemovalChecks.Of(region.Addresses.Region, image, region.Report.SilentSinceMs is null ? region.Report.Findings : null)
                 .Select(finding => finding.In(region.Addresses.Region))),
             .. Core.Drills.RunningDrills.FindingsOf(image),
+            .. image.Tenants.Tenants.Values.SelectMany(account => DataRegionChecks.Of(image, account)),
             .. TopicChecks.Of(image, nowMs),
         ];
         return [.. ClusterFindings.OfTenants(image, all)];

@@ -78,6 +78,7 @@ public sealed class RegionHttp : IAsyncDisposable
         app.UseRouting();
         app.Use(Problems.CatchAsync);
         app.Use(new Access.OperatorCheck(options).HandleAsync);
+        app.Use(new PlacementWarnings(options.Control.Tenants.Ledger).HandleAsync);
         Access.AccessEndpoints.Map(app, options);
         Audit.AuditEndpoint.Map(app, options);
         HealthEndpoints.Map(app, options);

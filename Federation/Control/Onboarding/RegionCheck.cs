@@ -18,7 +18,7 @@ namespace Federation.Control.Onboarding;
 /// </summary>
 internal static class RegionCheck
 {
-    private const string Topic = "onboarding-check";
+    private const string Topic = Core.Tenancy.Policies.MirrorPolicy.CheckTopic;
     private const int TimeoutMs = 10_000;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 

@@ -48,6 +48,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.OfRemoval or FederationRecord.TenantCreated { CreatedMs: > 0 } => Removals,
         FederationRecord.LinkProcessesChanged or FederationRecord.LinkLimitSet => SeveralClusters,
         FederationRecord.PasswordImported or FederationRecord.ClientsRouted => Guarantees,
+        FederationRecord.PolicySet { Policy: { Mirrors: not null } or { DataRegions: not null } } => Guarantees,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfDrill or FederationRecord.SlotReused => Guarantees,
         FederationRecord.OfEvents => Events,

@@ -92,6 +92,7 @@ internal sealed class LocalCluster : IAsyncDisposable
             [
                 .. findings,
                 .. present is null ? [] : MissingTopicChecks.Of(Region, before, mirrors, present, Image),
+                .. present is null ? [] : DataRegionChecks.OfLocal(Image, Region, present),
                 .. present is null ? [] : RemovalChecks.OfStranded(Region, before, present, Image),
                 .. present is null ? [] : ForgottenForks.Of(Region, before, present, Image),
             ]);

@@ -2,6 +2,7 @@ using System.Globalization;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Policies;
 using Kernel;
+using Kernel.Ids;
 using QuotaService.Core.Quotas;
 
 namespace Federation.Control.Tenants;
@@ -63,6 +64,8 @@ internal static class PolicyText
         Add(TopicPolicy.NamesRule, policy.Names);
         Add(TopicPolicy.KeySchemaRule, Word(policy.KeySchema, Registered));
         Add(TopicPolicy.ValueSchemaRule, Word(policy.ValueSchema, Registered));
+        Add(TopicPolicy.MirrorsRule, policy.Mirrors is "" ? Any : policy.Mirrors);
+        Add(TopicPolicy.DataRegionsRule, policy.DataRegions);
         return rules;
 
         static string? Amount(long? bytes) => bytes is { } known ? Quantity.Text(known, isBytes: true, isRate: false) : null;
@@ -89,6 +92,9 @@ internal static class PolicyText
         TopicPolicy.NamesRule => policy with { Names = text },
         TopicPolicy.KeySchemaRule when IsRequired(text, Registered) is { } required => policy with { KeySchema = required },
         TopicPolicy.ValueSchemaRule when IsRequired(text, Registered) is { } required => policy with { ValueSchema = required },
+        TopicPolicy.MirrorsRule when Choice.Find(text, Any) is not null => policy with { Mirrors = "" },
+        TopicPolicy.MirrorsRule when Regions(text) is { } regions => policy with { Mirrors = regions },
+        TopicPolicy.DataRegionsRule when Regions(text) is { } regions => policy with { DataRegions = regions },
         _ => null,
     };
 
@@ -99,8 +105,17 @@ internal static class PolicyText
         TopicPolicy.MaxBatchRule or TopicPolicy.MaxRecordRule => "an amount, as 1MB",
         TopicPolicy.MaxRetentionRule => "a time, as 7d or 12h, or any",
         TopicPolicy.KeySchemaRule or TopicPolicy.ValueSchemaRule => "registered or any",
+        TopicPolicy.MirrorsRule => "regions, as us,ap, or any",
+        TopicPolicy.DataRegionsRule => "regions, as eu,us",
         _ => "names of topics, as orders-*,billing-*",
     };
+
+    /// <summary>Names of regions without spaces and repetitions; null if the text is something else.</summary>
+    private static string? Regions(string text)
+    {
+        var names = text.Split(',', StringSplitOptions.TrimEntries);
+        return names.All(static name => RegionId.IsLegal(name)) ? string.Join(',', names.Distinct()) : null;
+    }
 
     /// <summary>True for the word of a rule, false for `any`, and null for other texts.</summary>
     private static bool? IsRequired(string text, string word) => Choice.Find(text, word, Any) is { } found ? found == word : null;

@@ -83,7 +83,7 @@ internal static class TenantEndpoints
 
         PasswordImports.Map(app, control);
         AclEndpoints.Map(app, tenants.Ledger, control.Access);
-        PolicyEndpoints.Map(app, tenants.Ledger, control.Access);
+        PolicyEndpoints.Map(app, control);
 
         RouteHandlerBuilder Map(string verb, Func<string, FederationCommand.OfTenant> command) =>
             app.MapPost($"/v1/tenants/{{tenant}}/{verb}", async (string tenant, CancellationToken cancel) => Answer(await tenants.ExecuteAsync(command(tenant), cancel).ConfigureAwait(false)))

@@ -3,6 +3,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
+using Federation.Core.Tenancy.Policies;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -78,6 +79,14 @@ public sealed partial class SchemaLogs(
     /// <summary>Whether the tenant has a log, in whatever region.</summary>
     public bool Exists(string tenant) => ledger.Image.Topics.ContainsKey(ClusterTopicOf(tenant));
 
+    /// <summary>Whether this region has no replica of the tenant's log, and its policy allows none.</summary>
+    internal bool IsKeptElsewhere(string tenant) => !DataRegions.Allow(ledger.Image.Tenants.Find(tenant), region.Name)
+        && ledger.Image.Topics.GetValueOrDefault(ClusterTopicOf(tenant))?.IsIn(region) != true;
+
+    /// <summary>The regions that run a registry, and may store the tenant's schemas.</summary>
+    internal List<RegionId> RegionsFor(string tenant) => regions().Where(static r => r.Registry is not null).Select(static r => r.Region)
+        .Where(one => DataRegions.Allow(ledger.Image.Tenants.Find(tenant), one.Name)).ToList();
+
     /// <summary>Whether this region writes the tenant's log.</summary>
     public bool IsHome(string tenant) => ledger.Image.Topics.GetValueOrDefault(ClusterTopicOf(tenant))?.Home == region;
 
@@ -102,11 +111,12 @@ public sealed partial class SchemaLogs(
 
         if (!ledger.Image.Topics.ContainsKey(name))
         {
-            var all = regions().Where(static r => r.Registry is not null).Select(static r => r.Region).ToList();
+            var all = RegionsFor(tenant);
             if (isFirstUse)
             {
                 var account = ledger.Image.Tenants.Find(tenant);
-                all = [region, .. all.Where(r => r != region && account?.WhyRefused(r) is null)];
+                var mirrors = MirrorPolicy.RegionsOf(ledger.Image, tenant, topic: null);
+                all = [region, .. all.Where(r => r != region && (account?.WhyRefused(r) is null || mirrors.Contains(r.Name)))];
             }
 
             if (all.Count > 0 && all[0] != region)

@@ -62,7 +62,8 @@ public static class BundleLookUps
     public static FederationCommand.CreateTopic AdoptionOf(this FederationImage image, FederatedBundle bundle, string topic, int partitions)
     {
         var log = image.LogOf(bundle);
-        return new(bundle.Tenant.Name, topic, partitions, log.Home.Name, [.. log.Mirrors.Select(static mirror => mirror.Name)], new Dictionary<string, string>());
+        string[] mirrors = [.. log.Mirrors.Select(static mirror => mirror.Name)];
+        return new(bundle.Tenant.Name, topic, partitions, log.Home.Name, mirrors, new Dictionary<string, string>()) { ExistsInHome = true };
     }
 
     // Gateways call this for each request, so it allocates nothing.

@@ -223,6 +223,12 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "cluster-one-broker", Severity.Notice, "For production, add two brokers, and run `fed cluster balance --replicas 3 --min-insync-replicas 2` with this region's --url.");
     public static readonly FindingKind RetentionAbovePolicy = new(
         "retention-above-policy", Severity.Warning, "Lower retention.ms, and set cleanup.policy=compact,delete for a compacted topic.");
+    public static readonly FindingKind DataOutsideRegions = new(
+        "data-outside-regions", Severity.Warning, "Move the home to one of the tenant's data regions, and remove the mirror.");
+    public static readonly FindingKind PolicyMirrorMissing = new(
+        "policy-mirror-missing",
+        Severity.Warning,
+        "Remove the cause: the topic then gets its mirrors. `fed policy set TENANT/TOPIC mirrors=any` exempts it.");
     public static readonly FindingKind TopicWithoutMirror = new("topic-without-mirror", Severity.Notice, "Add a mirror with `fed topic alter --mirror`.");
     public static readonly FindingKind BrokerManyPartitions = new("broker-many-partitions", Severity.Warning, "Run `fed cluster balance` with this region's --url.");
     public static readonly FindingKind LeadersUnbalanced = BrokerManyPartitions with { Code = "leaders-unbalanced", Severity = Severity.Notice };

@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Consumers;
 using Federation.Core.Measurements;
+using Federation.Core.Tenancy.Policies;
 using Kernel.Ids;
 using static Federation.Core.Health.Phrases;
 
@@ -37,8 +38,9 @@ public static class RedundancyChecks
         var (image, (tenant, name)) = (facts.Image, QualifiedName.Parse(clusterName));
         var federated = image.Topics.GetValueOrDefault(clusterName);
         if (federated is { Mirrors.IsEmpty: false }
-            || image.Regions.Keys.FirstOrDefault(region => region != facts.Region.Name && image.Tenants.Find(tenant)?.Regions is { } own && (own.IsEmpty || own.Contains(region)))
-                is not { } other)
+            || image.Tenants.Find(tenant) is not { } account
+            || Clients.ClientRules.RegionsOf(image, tenant).Order(StringComparer.Ordinal)
+                .FirstOrDefault(region => region != facts.Region.Name && DataRegions.Allow(account, region)) is not { } other)
         {
             return null;
         }

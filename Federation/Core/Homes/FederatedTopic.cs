@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Federation.Core.ApacheKafka;
 using Kernel.Ids;
 
@@ -35,6 +36,10 @@ public sealed record FederatedTopic(
 
     /// <summary>Those of the home's <see cref="Protocol.Wire.HomeDefaults"/> that are not standard; null if they are not known.</summary>
     public ImmutableSortedDictionary<string, string>? Defaults { get; init; }
+
+    /// <summary>A client has created the topic, and a policy has mirrored it. So clients can still delete it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ClientsMayDelete { get; init; }
 
     /// <summary>The mirrors that were removed and not added again.</summary>
     public ImmutableArray<FormerMirror> FormerMirrors { get; init; } = [];

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Kernel.Ids;
 
 namespace Federation.Core.Homes;
@@ -31,6 +32,14 @@ public abstract partial record FederationCommand
         /// clusters remove nothing. Null for none.
         /// </summary>
         public Guid? Replaces { get; init; }
+
+        /// <summary>The home's cluster has the topic already.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool ExistsInHome { get; init; }
+
+        /// <inheritdoc cref="FederatedTopic.ClientsMayDelete"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool ClientsMayDelete { get; init; }
     }
 
     /// <summary>Gives a topic more partitions, in all regions.</summary>

@@ -5,6 +5,7 @@ using Federation.Core.Regions;
 using Federation.Core.Removal;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Policies;
 using Federation.Core.TenantMoves;
 using Kernel;
 using Kernel.Ids;
@@ -52,7 +53,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
         command = command is FederationCommand.FailOverTopic failover ? MoveRules.WithoutOldEvidence(Image, failover) : command;
         var members = new MemberRules(Image, one => DecideOnce(one, now));
-        var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
+        var decision = DataRegions.Check(Image, command, members.Decide(MirrorPolicy.Complete(Image, command)));
+        decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, decision), now);
         decision = Clients.ClientRules.WithFailover(Image, WriteGuards.GuardRules.Mark(Image, command, decision), now);
         decision = Drills.DrillRules.WithFailover(Image, decision);
 
@@ -83,6 +85,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     {
         _ when MoveConflicts.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
         _ when Clients.ClientRules.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
+        _ when MirrorPolicy.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
         FederationCommand.OfTenantMove move => TenantMoveRules.Decide(Image, move, now),
         FederationCommand.JoinRegion join => Join(join),
         FederationCommand.CreateTopic create => Create(create, now),
@@ -197,7 +200,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         new RegionId(created.Home),
         [.. created.Mirrors.Select(m => new RegionId(m))],
         created.FencingEpoch,
-        created.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal));
+        created.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal))
+    {
+        ClientsMayDelete = created.ClientsMayDelete,
+    };
 
     private Decision<FederationRecord, FederationReply> Join(FederationCommand.JoinRegion join)
     {
@@ -255,7 +261,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         var configs = create.Name == FederatedTopic.SchemaLogName && !create.Configs.ContainsKey("cleanup.policy")
             ? new Dictionary<string, string>(create.Configs) { ["cleanup.policy"] = "compact" }
             : create.Configs;
-        var record = new FederationRecord.TopicCreated(create.Tenant, create.Name, create.Partitions, create.Home, create.Mirrors, FencingEpoch: 1, configs);
+        var record = new FederationRecord.TopicCreated(
+            create.Tenant, create.Name, create.Partitions, create.Home, create.Mirrors, FencingEpoch: 1, configs)
+        {
+            ClientsMayDelete = create.ClientsMayDelete,
+        };
         var topic = TopicOf(record);
         if (create.Failover == topic.Failover)
         {

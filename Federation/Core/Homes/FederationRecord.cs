@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Federation.Core.Homes;
 
 /// <summary>What happened to the federation: the entries of the control log. A closed hierarchy; entries are never changed, new ones are added.</summary>
@@ -21,7 +23,13 @@ public abstract partial record FederationRecord
 
     /// <summary>A federated topic exists. It replaces a topic with the same name.</summary>
     public sealed record TopicCreated(
-        string Tenant, string Name, int Partitions, string Home, IReadOnlyList<string> Mirrors, long FencingEpoch, IReadOnlyDictionary<string, string> Configs) : FederationRecord;
+        string Tenant, string Name, int Partitions, string Home, IReadOnlyList<string> Mirrors, long FencingEpoch,
+        IReadOnlyDictionary<string, string> Configs) : FederationRecord
+    {
+        /// <inheritdoc cref="FederatedTopic.ClientsMayDelete"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool ClientsMayDelete { get; init; }
+    }
 
     /// <summary>The home's cluster created a federated topic with this id. Logs of older versions lack this record: it is added when the home next reports the topic.</summary>
     public sealed record HomeMade(string Tenant, string Name, Guid TopicId) : FederationRecord;

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Tenancy.Policies;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -27,6 +28,8 @@ public sealed class MirrorReports
     /// <summary>What the regions' gateways know.</summary>
     public GatewayReports Gateways { get; }
 
+    private FederationImage Image { get; init; } = FederationImage.Empty;
+
     /// <summary>
     /// The procedure that asks the regions with mirrors of some topics. A link knows where a mirror ends only after it has reached the home. So if a region has started again
     /// since the home was lost, its cluster is asked.
@@ -42,7 +45,7 @@ public sealed class MirrorReports
             .GroupBy(replica => (replica.Region, image.PlacementOf(replica.Region, replica.Topic.Tenant.Name)), static replica => replica.Topic)
             .Select(static some => (Topics: some, Ask: new ReadReplicas(some.Key.Region, [.. some.Select(static topic => topic.HomeId!.Value)]) { MayFail = true })).ToList();
         yield return All.Calls(unknown.Select(static region => region.Ask));
-        var all = new MirrorReports(read.Result._reported, read.Result.Gateways);
+        var all = new MirrorReports(read.Result._reported, read.Result.Gateways) { Image = image };
         foreach (var (some, ask) in unknown.Where(static region => region.Ask is { Failure: null, Result: not null }))
         {
             foreach (var (topic, replica) in some.Join(ask.Result!, static topic => topic.HomeId!.Value, static replica => replica.TopicId, static (topic, replica) => (topic, replica)))
@@ -75,7 +78,7 @@ public sealed class MirrorReports
     public RegionId? MostComplete(FederatedTopic topic) => MostComplete([topic]);
 
     /// <summary>The same for topics that move together. The first one stands for all, and no region is chosen that has to remove records of any of them.</summary>
-    public RegionId? MostComplete(IReadOnlyList<FederatedTopic> topics) => topics[0].Mirrors.IsEmpty ? null : topics[0].Mirrors.MaxBy(region =>
+    public RegionId? MostComplete(IReadOnlyList<FederatedTopic> topics) => topics[0].Mirrors.IsEmpty ? null : Allowed(topics[0]).MaxBy(region =>
         IsUsable(topics[0], region) && topics.All(topic => topic.CutOf(region) is null) ? topics.SelectMany(topic => Of(topic, region)).Sum(static mirror => mirror.CopyLogEnd + 1) : -1);
 
     /// <summary>What a region would have as the new home: for each partition, the longest of all mirrors, with the highest end offset of the home that any of them knows.</summary>
@@ -118,6 +121,13 @@ public sealed class MirrorReports
 
     /// <summary>How many records of the home a region's mirror lacks, as far as that is known.</summary>
     public long CountMissing(FederatedTopic topic, RegionId region) => EvidenceOf(topic, region).Ranges.Sum(static range => range.To - range.From);
+
+    /// <summary>The mirrors that the tenant's policy allows as homes. If there is none, all: the ledger then gives the reason.</summary>
+    private IEnumerable<RegionId> Allowed(FederatedTopic topic)
+    {
+        var allowed = topic.Mirrors.RemoveAll(region => !DataRegions.Allow(Image.Tenants.Find(topic.Tenant.Name), region.Name));
+        return allowed.IsEmpty ? topic.Mirrors : allowed;
+    }
 
     private ILookup<int, PartitionMirrorStatus> Partitions(FederatedTopic topic) => topic.Mirrors.Where(region => IsUsable(topic, region))
         .SelectMany(region => Of(topic, region)).Where(mirror => mirror.SourceRegion == topic.Home.Name).ToLookup(static mirror => mirror.Partition);

@@ -1,5 +1,6 @@
 using Federation.Core.Health;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Policies;
 using Kernel.Ids;
 using Kernel.Machines;
 using static Federation.Core.Homes.MoveRules;
@@ -27,7 +28,7 @@ internal static class MirrorRemovalRules
             return Refuse(FederationError.NotFound, $"topic {remove.Name} has no mirror in {region}");
         }
 
-        if (topics[0].IsSchemaLog && topics[0].IsIn(region))
+        if (topics[0].IsSchemaLog && topics[0].IsIn(region) && DataRegions.Allow(image.Tenants.Find(remove.Tenant), region.Name))
         {
             return Refuse(
                 FederationError.Conflict,

@@ -66,7 +66,8 @@ internal static class BundleTopics
     }
 
     /// <summary>
-    /// Finds the topics that a failover has left in this region's cluster before their bundle adopted them, and whose names the bundle has given to other topics since. Clients
+    /// Finds the topics that a failover has left in this region's cluster before a bundle or a policy mirrored them,
+    /// and whose names other topics have got since. Clients
     /// here see the old topic, so they mean that one. Null if the cluster cannot be asked.
     /// </summary>
     /// <param name="topics">The cluster's names, as are those in the result.</param>
@@ -74,7 +75,8 @@ internal static class BundleTopics
     {
         var image = r.Connection.Image;
         var members = topics.Distinct().Select(name => image?.Topics.GetValueOrDefault(name)).OfType<FederatedTopic>()
-            .Where(topic => topic.HomeId is not null && topic.Home != r.Tenant.View.Region && image!.BundleOf(topic) is not null).ToDictionary(static topic => topic.ClusterName);
+            .Where(topic => topic.HomeId is not null && topic.Home != r.Tenant.View.Region)
+            .Where(topic => topic.ClientsMayDelete || image!.BundleOf(topic) is not null).ToDictionary(static topic => topic.ClusterName);
         if (members.Count == 0)
         {
             return [];
@@ -82,7 +84,8 @@ internal static class BundleTopics
 
         var request = MetadataLookUp.Of(members.Keys);
         using var reply = broker is null ? null : await r.AskFirstAsync<MetadataResponse>(broker, request, MetadataVersion).ConfigureAwait(false);
-        return reply?.Message.Topics.Where(found => found.TopicId != Guid.Empty && members.TryGetValue(found.Name ?? "", out var member) && member.HomeId != found.TopicId)
+        return reply?.Message.Topics.Where(found => found.TopicId != Guid.Empty
+                && members.TryGetValue(found.Name ?? "", out var member) && !member.Ids.Contains(found.TopicId))
             .Select(static found => found.Name!).ToHashSet();
     }
 

@@ -32,6 +32,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         request.TopicPrefix = isAll ? r.Tenant.Names.Prefix : null;
         var kept = NewTopics.RulesOf(r);
         request.AllowAutoTopicCreation &= !TopicPolicies.LimitNewTopics(r) && !r.Connection.Moves.IsHeld && kept?.IsAutomatic != false;
+        request.AllowAutoTopicCreation &= request.Topics?.Exists(topic => TopicPolicies.WhyMisplaced(r, topic.Name) is not null) != true;
 
         // A topic that has stayed in the client's own region must not get an empty twin here.
         request.AllowAutoTopicCreation &= r.Connection.Route.Place is not { IsGuest: true };

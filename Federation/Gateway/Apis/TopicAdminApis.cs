@@ -12,7 +12,8 @@ namespace Federation.Gateway.Apis;
 
 /// <summary>
 /// DeleteTopics: by name, or by the tenant's topic id. Federated topics are refused: the ledger would not know of the deletion, the home's records would be
-/// gone, and the mirrors would have no home. But applications own the topics that a bundle has by prefix, so the ledger deletes these in all regions.
+/// gone, and the mirrors would have no home. But applications own the topics that a bundle has by prefix,
+/// and those that a policy has mirrored. The ledger deletes these in all regions.
 /// </summary>
 internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTopicsResponse>
 {
@@ -44,7 +45,8 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
         }
 
         var refused = TakeFederated(r, request, names, leftBehind);
-        await DeleteInBundlesAsync(r, refused, TimeSpan.FromMilliseconds(Math.Clamp(request.TimeoutMs, 0, MaxWait.TotalMilliseconds))).ConfigureAwait(false);
+        await DeleteOwnedAsync(
+            r, refused, TimeSpan.FromMilliseconds(Math.Clamp(request.TimeoutMs, 0, MaxWait.TotalMilliseconds))).ConfigureAwait(false);
         if (refused.Count > 0 && request.Topics.Count + request.TopicNames.Count == 0)
         {
             return r.Write(new DeleteTopicsResponse { Responses = refused });
@@ -97,13 +99,14 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
     }
 
     /// <summary>
-    /// Deletes those of the federated topics that a bundle has only by prefix, and changes their answers. It waits until the home and this region have removed them: until then, the home
+    /// Deletes those of the federated topics that applications own, and changes their answers.
+    /// It waits until the home and this region have removed them: until then, the home
     /// would also remove a topic that the application creates again.
     /// </summary>
-    private static async ValueTask DeleteInBundlesAsync(GatewayRequest r, List<Deleted> federated, TimeSpan limit)
+    private static async ValueTask DeleteOwnedAsync(GatewayRequest r, List<Deleted> federated, TimeSpan limit)
     {
         var (tenant, clock, deleted) = (r.Tenant.Names.Tenant.Name, r.Connection.Clock, new List<Deleted>());
-        foreach (var topic in federated.Where(topic => r.Connection.Image?.BundleOfTopic(tenant, topic.Name!) is { } bundle && !bundle.Topics.Contains(topic.Name!)))
+        foreach (var topic in federated.Where(topic => IsOwned(topic.Name!)))
         {
             var (error, reason) = await r.ExecuteAsync(new FederationCommand.DeleteTopic(tenant, topic.Name!)).ConfigureAwait(false);
             topic.ErrorMessage = reason;
@@ -121,6 +124,10 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
         {
             (topic.ErrorCode, topic.ErrorMessage) = ((short)ErrorCode.RequestTimedOut, $"Topic '{topic.Name}' is deleted, but some regions still have to remove it.");
         }
+
+        bool IsOwned(string name) => r.Connection.Image?.BundleOfTopic(tenant, name) is { } bundle ? !bundle.Topics.Contains(name)
+            : r.Connection.Image?.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name)) is { ClientsMayDelete: true } topic
+                && topic.IsIn(r.Tenant.View.Region);
 
         bool IsLeft(Deleted topic) => r.Connection.Image!.Leaving.GetValueOrDefault(QualifiedName.Of(tenant, topic.Name ?? "")) is { } leaving
             && !(leaving.RemovedFrom.Contains(leaving.Home) && leaving.RemovedFrom.Contains(r.Tenant.View.Region));

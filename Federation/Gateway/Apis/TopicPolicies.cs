@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Quotas;
 using Federation.Core.Tenancy.Policies;
 using Federation.Gateway.Connections;
@@ -27,6 +28,14 @@ internal static class TopicPolicies
         (r.Connection.Image is { } image && r.Tenant.Names.Tenant.Name is var tenant
             && (PartitionQuota.TopicLimitOf(image, tenant) is not null || PartitionQuota.LimitOf(image, tenant) <= r.Connection.Partitions))
         || (r.Account is { Policies.IsEmpty: false } account && account.Policies.Values.Any(static policy => policy is { Names: not null } or { MaxRetentionMs: not (null or TopicPolicy.AnyRetention) }));
+
+    /// <summary>Why the region in which a new topic would be created may not store it; null if it may.</summary>
+    public static string? WhyMisplaced(GatewayRequest r, string? topic)
+    {
+        var image = r.Connection.Image;
+        var log = image?.BundleOfTopic(r.Tenant.Names.Tenant.Name, topic ?? "") is { } bundle ? image.LogOf(bundle) : null;
+        return DataRegions.WhyRefused(r.Account, (log?.Home ?? r.Tenant.View.Region).Name);
+    }
 
     /// <summary>The rules for a topic; null if the tenant has no policies.</summary>
     /// <param name="topic">The topic's name; null if it is unknown.</param>
@@ -115,7 +124,8 @@ internal static class TopicPolicies
 
             // If a client repeats a setting, clusters use the last value.
             var retention = topic.Configs.FindLast(static config => config.Name == Retention);
-            if ((policy.WhyMisnamed(tenant, topic.Name) ?? policy.WhyKeptTooLong(tenant, topic.Name, retention?.Value)) is { } why)
+            if ((WhyMisplaced(r, topic.Name) ?? policy.WhyMisnamed(tenant, topic.Name)
+                ?? policy.WhyKeptTooLong(tenant, topic.Name, retention?.Value)) is { } why)
             {
                 r.Refusal = why;
                 refused.Add(new() { Name = topic.Name, ErrorCode = (short)ErrorCode.PolicyViolation, ErrorMessage = why });

@@ -15,6 +15,7 @@ internal sealed class ReconcilersPart : IRegionPart
 {
     private readonly RegionContext _context;
     private readonly List<IAsyncDisposable> _running;
+    private readonly PolicyMirrors _policies;
 
     /// <param name="whole">The context of the region.</param>
     /// <param name="clock">Refuses calls to the cluster after the lease has ended.</param>
@@ -25,12 +26,14 @@ internal sealed class ReconcilersPart : IRegionPart
         var (ledger, logger) = (context.Ledger, context.Logger("control"));
         var cluster = new ClusterAdmin(context.Cluster, clock);
         Topics = new(context.Region, ledger, cluster, logger);
+        _policies = new(context.Region, member.Name, ledger, whole.Federation.Control, cluster, logger);
         _running =
         [
             cluster,
             Topics,
             new HomeSettings(context.Region, ledger, cluster, logger),
             new BundleAdopter(context.Region, ledger, cluster, logger),
+            _policies,
             new TenantSweeper(context.Region, ledger, context.Cluster, context.Logger("tenants"), clock, region.AwaitWritersAsync),
             new LoadNotes(member, ledger, whole.Clock, logger),
             new HomesPart(context),
@@ -40,7 +43,8 @@ internal sealed class ReconcilersPart : IRegionPart
 
     public TopicReconciler Topics { get; }
 
-    public IReadOnlyList<Finding> Findings() => _context.OnCluster(_running.OfType<IRegionPart>().SelectMany(static part => part.Findings()));
+    public IReadOnlyList<Finding> Findings() =>
+        _context.OnCluster(_running.OfType<IRegionPart>().SelectMany(static part => part.Findings()).Concat(_policies.Findings));
 
     public async ValueTask DisposeAsync() => await Disposal.ReverseAsync(_running).ConfigureAwait(false);
 }

@@ -3,6 +3,7 @@ using Federation.Control.Topics;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Policies;
 using Federation.Standalone.Regions;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -32,8 +33,7 @@ internal sealed class RegistryPart : IRegionPart
 
     // The same for tenants that were taken out of this region.
     private readonly HashSet<string> _left = [];
-    private object? _seen;
-    private object? _seenClusters;
+    private FederationImage _seen = FederationImage.Empty;
     private RegistryNode? _registry;
     private Task _following = Task.CompletedTask;
 
@@ -90,7 +90,7 @@ internal sealed class RegistryPart : IRegionPart
     private async Task StartAsync(RegistryRole role, CancellationToken cancel)
     {
         // All at the same time: while the home of the logs is down, a new region waits for each of them in vain.
-        var tenants = _context.Federation.Tenants.Names.ToList();
+        var tenants = _context.Federation.Tenants.Names.Where(name => !_logs.IsKeptElsewhere(name)).ToList();
         var isPresent = await Task.WhenAll(tenants.Select(tenant => _logs.EnsureAsync(tenant, isFirstUse: false, cancel))).ConfigureAwait(false);
         var with = tenants.Where((_, i) => isPresent[i]).ToList();
         var without = tenants.Except(with).ToList();
@@ -138,8 +138,9 @@ internal sealed class RegistryPart : IRegionPart
     {
         // Topics and leases change much more often than tenants.
         var image = _context.Ledger.Image;
-        var hasOtherClusters = !ReferenceEquals(Interlocked.Exchange(ref _seenClusters, image.Clusters), image.Clusters);
-        if (!ReferenceEquals(Interlocked.Exchange(ref _seen, image.Tenants), image.Tenants) || hasOtherClusters)
+        var seen = Interlocked.Exchange(ref _seen, image);
+        if (!ReferenceEquals(seen.Tenants, image.Tenants) || !ReferenceEquals(seen.Clusters, image.Clusters)
+            || image.TopicsChangedSince(seen).Any(static change => change.After is { IsSchemaLog: true, FormerMirrors.IsEmpty: false }))
         {
             Wake();
         }
@@ -157,7 +158,9 @@ internal sealed class RegistryPart : IRegionPart
                     _registry!.FollowOldLog(cluster.Owner!);
                 }
 
-                foreach (var tenant in _context.Federation.Tenants.Names.Where(name => !_present.Contains(name)).ToList())
+                _present.RemoveWhere(_logs.IsKeptElsewhere);
+                var missing = _context.Federation.Tenants.Names.Where(name => !_present.Contains(name) && !_logs.IsKeptElsewhere(name));
+                foreach (var tenant in missing.ToList())
                 {
                     if (await _logs.EnsureAsync(tenant, isFirstUse: false, _stop.Token).ConfigureAwait(false))
                     {
@@ -181,10 +184,12 @@ internal sealed class RegistryPart : IRegionPart
     private async Task RemoveDeletedAsync()
     {
         var (listed, image, region) = (_context.Federation.Tenants.Names, _context.Ledger.Image, _context.Region);
-        foreach (var (tenant, account) in image.Tenants.Tenants.Where(tenant => !listed.Contains(tenant.Key)))
+        _left.RemoveWhere(tenant => listed.Contains(tenant) && !_logs.IsKeptElsewhere(tenant));
+        foreach (var (tenant, account) in image.Tenants.Tenants.Where(one => !listed.Contains(one.Key) || _logs.IsKeptElsewhere(one.Key)))
         {
             var deleted = account.Incarnation + (account.State == TenantState.Deleted ? 1 : 0);
             var hasLeft = account.WhyRefused(region) is not null && image.Topics.GetValueOrDefault(SchemaLogs.ClusterTopicOf(tenant))?.FormerMirrorIn(region) is not null;
+            hasLeft |= _logs.IsKeptElsewhere(tenant);
             if (!hasLeft)
             {
                 _left.Remove(tenant);
@@ -245,11 +250,29 @@ internal sealed class RegistryPart : IRegionPart
     /// The current home of a tenant's schema log. If the home's address is unknown, writes fail: they must never go to a mirror. The first schema of a tenant that is not in the
     /// tenants file can be written in any region.
     /// </summary>
-    internal WriteHome HomeOf(string tenant) =>
-        !_context.Ledger.Image.Topics.TryGetValue(SchemaLogs.ClusterTopicOf(tenant), out var log)
-            ? _context.Federation.Tenants.Names.Contains(tenant) ? WriteHome.Unknown : WriteHome.Here
-        : log.Home == _context.Region ? WriteHome.Here with { LastFailover = log.LastFailover }
-        : _context.AddressesOf(log.Home) is { Http: { } http } home ? WriteHome.At(home.Schemas ?? new Uri(http, "/registry")) with { WhyRefused = WhyRefused(tenant, log.Home) }
+    internal WriteHome HomeOf(string tenant) => FindHome(tenant) with
+    {
+        ServesReads = _logs.IsKeptElsewhere(tenant),
+        ForbidsExports = DataRegions.Of(_context.Ledger.Image.Tenants.Find(tenant)) is not null,
+    };
+
+    private WriteHome FindHome(string tenant)
+    {
+        if (_context.Ledger.Image.Topics.TryGetValue(SchemaLogs.ClusterTopicOf(tenant), out var log))
+        {
+            return log.Home == _context.Region ? WriteHome.Here with { LastFailover = log.LastFailover } : HomeIn(tenant, log.Home);
+        }
+
+        if (_logs.IsKeptElsewhere(tenant))
+        {
+            return _logs.RegionsFor(tenant).Select(region => HomeIn(tenant, region)).FirstOrDefault(static home => home.WhyRefused is null);
+        }
+
+        return _context.Federation.Tenants.Names.Contains(tenant) ? WriteHome.Unknown : WriteHome.Here;
+    }
+
+    private WriteHome HomeIn(string tenant, RegionId region) => _context.AddressesOf(region) is { Http: { } http } home
+        ? WriteHome.At(home.Schemas ?? new Uri(http, "/registry")) with { WhyRefused = WhyRefused(tenant, region) }
         : WriteHome.Unknown;
 
     /// <summary>Why a tenant that may use this region cannot change its schemas: it may no longer use their home. Null if it may.</summary>

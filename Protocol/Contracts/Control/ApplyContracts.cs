@@ -101,6 +101,9 @@ public sealed record ApplyResult
     /// <summary>What some regions have not done yet. The federation finishes it without another request.</summary>
     public required string[] Pending { get; init; }
 
+    /// <inheritdoc cref="PolicyList.Warnings"/>
+    public string[]? Warnings { get; init; }
+
     /// <summary>New credentials. Their passwords are shown only this once.</summary>
     public required IssuedCredential[] Credentials { get; init; }
 }

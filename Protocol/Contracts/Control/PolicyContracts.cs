@@ -8,7 +8,8 @@ public sealed record SetPolicyBody
 
     /// <summary>
     /// The rules by name: `acks` (all or any), `idempotence` (required or any), `max-batch` and `max-record` (as 1MB), `max-retention` (as 7d or 12h, or any),
-    /// `topic-names` (as orders-*,billing-*), `key-schema` and `value-schema` (registered or any). `none` removes a rule.
+    /// `topic-names` (as orders-*,billing-*), `key-schema` and `value-schema` (registered or any),
+    /// `mirrors` (as us,ap, or any) and `data-regions` (as eu). `none` removes a rule.
     /// </summary>
     public Dictionary<string, string>? Rules { get; init; }
 }
@@ -19,4 +20,8 @@ public sealed record SetPolicyBody
 public sealed record PolicyResource(string? Topic, Dictionary<string, string> Rules);
 
 /// <summary>Answer of `GET /v1/tenants/{tenant}/policies`.</summary>
-public sealed record PolicyList(PolicyResource[] Policies);
+public sealed record PolicyList(PolicyResource[] Policies)
+{
+    /// <summary>After `mirrors` or `data-regions` was set: what that means for existing topics. Absent if nothing.</summary>
+    public string[]? Warnings { get; init; }
+}

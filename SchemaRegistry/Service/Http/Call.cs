@@ -120,19 +120,16 @@ internal sealed class Call(HttpContext http, Tenant tenant, ITenantRights rights
     /// <summary>
     /// The body, unzipped and in UTF-8, read once. Throws <see cref="RegistryException"/> 413 for one that is too large, 422 for bad gzip or UTF-16.
     /// </summary>
-    public async ValueTask<ReadOnlyMemory<byte>> BodyBytesAsync()
-    {
-        if (_body is { } read)
-        {
-            return read;
-        }
+    public async ValueTask<ReadOnlyMemory<byte>> BodyBytesAsync() => _body ??= await ReadBodyAsync(http);
 
+    /// <inheritdoc cref="BodyBytesAsync"/>
+    public static async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext http)
+    {
         try
         {
             using var buffer = new MemoryStream((int)Math.Min(http.Request.ContentLength ?? 0, Limits.MaxSchemaRequestBytes));
             await http.Request.Body.CopyToAsync(buffer, http.RequestAborted);
-            _body = BodyText.ToUtf8(buffer.GetBuffer().AsMemory(0, (int)buffer.Length));
-            return _body.Value;
+            return BodyText.ToUtf8(buffer.GetBuffer().AsMemory(0, (int)buffer.Length));
         }
         catch (BadHttpRequestException bad) when (bad.StatusCode == StatusCodes.Status413PayloadTooLarge)
         {

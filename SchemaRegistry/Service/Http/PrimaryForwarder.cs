@@ -41,7 +41,24 @@ internal sealed class PrimaryForwarder(Uri primary, HttpClient client, bool isSa
     /// </summary>
     public async ValueTask<Answer> SendAsync(Call call, string rawTarget)
     {
-        var request = call.Http.Request;
+        var answer = await SendAsync(call.Http, call.BodyBytesAsync, rawTarget);
+        var limit = TimeSpan.FromMilliseconds(Limits.MaxSchemaOffsetWaitMs);
+        if (answer.Offset >= 0 && !await call.Registry.WaitForAsync(answer.Offset, limit, call.Http.RequestAborted)
+            && answer.Status < StatusCodes.Status300MultipleChoices)
+        {
+            const string Late = "Register operation timed out: the leader has written, and it has not arrived in this region yet";
+            return Answer.Of(RegistryError.TimedOut(Late)) with { Offset = answer.Offset };
+        }
+
+        return answer;
+    }
+
+    /// <summary>Forwards a request of a tenant whose log this region does not have.</summary>
+    public ValueTask<Answer> PassAsync(HttpContext http, string rawTarget) => SendAsync(http, () => Call.ReadBodyAsync(http), rawTarget);
+
+    private async ValueTask<Answer> SendAsync(HttpContext http, Func<ValueTask<ReadOnlyMemory<byte>>> readBody, string rawTarget)
+    {
+        var request = http.Request;
         if (request.Headers.ContainsKey(ForwardedHeader))
         {
             throw new RegistryException(RegistryError.NoLeader());
@@ -52,11 +69,11 @@ internal sealed class PrimaryForwarder(Uri primary, HttpClient client, bool isSa
             using var message = NewMessage(request, new HttpMethod(request.Method), rawTarget);
             if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))
             {
-                message.Content = new ReadOnlyMemoryContent(await call.BodyBytesAsync());
+                message.Content = new ReadOnlyMemoryContent(await readBody());
                 message.Content.Headers.TryAddWithoutValidation("Content-Type", MediaTypes.Default);
             }
 
-            using var response = await client.SendAsync(message, call.Http.RequestAborted);
+            using var response = await client.SendAsync(message, http.RequestAborted);
             if (response.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout)
             {
                 throw new RegistryException(RegistryError.ForwardFailed(FailedText));
@@ -66,24 +83,15 @@ internal sealed class PrimaryForwarder(Uri primary, HttpClient client, bool isSa
             {
                 if (response.Headers.TryGetValues(name, out var values))
                 {
-                    call.Http.Response.Headers[name] = values.ToArray();
+                    http.Response.Headers[name] = values.ToArray();
                 }
             }
 
-            var body = await response.Content.ReadAsByteArrayAsync(call.Http.RequestAborted);
-            var offset = isSameLog ? OffsetOf(response) : -1;
-            if (offset >= 0
-                && !await call.Registry.WaitForAsync(offset, TimeSpan.FromMilliseconds(Limits.MaxSchemaOffsetWaitMs), call.Http.RequestAborted)
-                && response.IsSuccessStatusCode)
-            {
-                return Answer.Of(RegistryError.TimedOut("Register operation timed out: the leader has written, and it has not arrived in this region yet"))
-                    with { Offset = offset };
-            }
-
-            return new Answer((int)response.StatusCode, body, offset);
+            var body = await response.Content.ReadAsByteArrayAsync(http.RequestAborted);
+            return new Answer((int)response.StatusCode, body, isSameLog ? OffsetOf(response) : -1);
         }
         catch (Exception failure) when (
-            failure is HttpRequestException or SocketException or TaskCanceledException && !call.Http.RequestAborted.IsCancellationRequested)
+            failure is HttpRequestException or SocketException or TaskCanceledException && !http.RequestAborted.IsCancellationRequested)
         {
             // .NET lets a bare SocketException through when the other side resets a connection just made.
             throw new RegistryException(RegistryError.ForwardFailed(FailedText));

@@ -24,6 +24,9 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
     /// <inheritdoc cref="RegistryOptions.OldRegistryOf"/>
     public required Func<string, OldRegistry?> OldRegistryOf { get; init; }
 
+    /// <inheritdoc cref="RegistryOptions.HomeOf"/>
+    public required Func<string, WriteHome> HomeOf { get; init; }
+
     /// <summary>Answers with the status 403.</summary>
     public static Task ForbidAsync(HttpResponse response, string why) => WriteAsync(response, Answer.Of(new RegistryError(StatusCodes.Status403Forbidden, why)), MediaTypes.Default);
 
@@ -95,6 +98,12 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
         {
             http.Response.Headers.AcceptEncoding = BodyEncoding;
             return Answer.Of(HttpErrors.UnsupportedEncoding(headers.ContentEncoding.ToString()));
+        }
+
+        if (HomeOf(tenant.Tenant) is { ServesReads: true } remote)
+        {
+            // The home checks the client's rights.
+            return await registries.To(remote.Registry ?? throw new RegistryException(RegistryError.NoLeader())).PassAsync(http, rawTarget);
         }
 
         var opened = registries.Of(tenant.Tenant);

@@ -59,6 +59,11 @@ internal sealed class ExporterRunner : IAsyncDisposable
     public void Check(Exporter exporter)
     {
         var target = new ExportTarget(exporter, _registry.Tenant);
+        if (_home().ForbidsExports)
+        {
+            throw ExporterErrors.BadConfig("the tenant's policy data-regions allows no exporters");
+        }
+
         if (!_mayExportTo(target.Url))
         {
             throw ExporterErrors.BadConfig($"exports to {target.Url.Host} are not allowed here");

@@ -26,6 +26,7 @@ internal enum Feature
     SecondLink,
     Followers,
     Zones,
+    Policies,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
@@ -79,13 +80,15 @@ internal sealed class Plan
     /// <summary>The topic of the clients that change regions. It keeps its mirrors.</summary>
     public const string FollowedTopic = "events";
 
-    /// <param name="hasFollowers">They take no draw, so a seed has the same machines with and without them.</param>
-    /// <param name="hasZones">They take none either.</param>
-    public Plan(Prng random, Focus focus, bool hasFollowers, bool hasZones)
+    public Plan(Prng random, Focus focus, ulong seed)
     {
-        Features.UnionWith(focus.Has($"{Feature.Zones}", hasZones) ? [Feature.Zones] : []);
-        Features.UnionWith(focus.Has($"{Feature.Followers}", hasFollowers) ? [Feature.Followers] : []);
-        foreach (var feature in Enum.GetValues<Feature>().Except([Feature.Followers, Feature.Zones]).OrderBy(_ => random.NextBits()))
+        // These take no draw, so a seed has the same machines with and without them.
+        Dictionary<Feature, bool> bySeed = new()
+        {
+            [Feature.Zones] = seed % 4 < 2, [Feature.Followers] = seed % 2 == 0, [Feature.Policies] = seed % 5 == 4,
+        };
+        Features.UnionWith(bySeed.Keys.Where(feature => focus.Has($"{feature}", bySeed[feature])));
+        foreach (var feature in Enum.GetValues<Feature>().Except(bySeed.Keys).OrderBy(_ => random.NextBits()))
         {
             if (focus.Has($"{feature}", random.Chance(0.45)) && Features.All(other => CanCombine(feature, other)))
             {

@@ -20,7 +20,7 @@ internal sealed class World
     public World(ulong seed, Focus focus, string folder)
     {
         (Random, Focus, Folder) = (new(seed), focus, folder);
-        Plan = new(Random, focus, hasFollowers: seed % 2 == 0, hasZones: seed % 4 < 2);
+        Plan = new(Random, focus, seed);
         Network = new(new(Random.NextBits()), distanceMs: Random.Pick([20, 50, 100]));
         foreach (var (index, region) in Plan.Regions.Index())
         {

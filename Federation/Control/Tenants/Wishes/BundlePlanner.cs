@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Policies;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 using static Federation.Control.Tenants.Wishes.TenantDraft;
@@ -61,6 +62,7 @@ internal sealed class BundlePlanner(TenantDraft draft, IReadOnlyList<string> usa
     {
         var home = wish.Home ?? (usable.Contains(here) ? here : usable[0]);
         var create = new FederationCommand.CreateBundle(draft.Tenant, name, wish.Prefix ?? "", wish.Topics ?? [], home, wish.Mirrors ?? [.. usable.Except([home])]) { Failover = mode };
+        create = (FederationCommand.CreateBundle)MirrorPolicy.Complete(draft.Image, create);
         if (draft.Try(path, create))
         {
             Planned.Add(new(name, create, new(), null));
@@ -88,6 +90,7 @@ internal sealed class BundlePlanner(TenantDraft draft, IReadOnlyList<string> usa
 
         // If the file names no home, and the home has moved to one of the file's mirrors, the former home is a mirror that the file does not list.
         var unlisted = log.Mirrors.Select(static region => region.Name).Except(wish.Mirrors ?? []).Where(region => region != wish.Home).ToList();
+        unlisted.RemoveAll(MirrorPolicy.RegionsOf(draft.Image, draft.Tenant, topic: null).Contains);
         if (wish.Mirrors is { } listed && unlisted.Count > (wish.Home is null && listed.Contains(log.Home.Name) ? 1 : 0))
         {
             draft.Problem(

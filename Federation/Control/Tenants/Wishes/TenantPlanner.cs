@@ -82,14 +82,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             quotaPlanner.PlanApplications(applications);
         }
 
-        var usable = regions.Count > 0 ? regions : [.. draft.Image.Regions.Keys];
-        var bundles = new BundlePlanner(draft, usable, here, WhyNotAutomatic);
-        Array.ForEach(wish.Bundles ?? [], bundles.Plan);
-
-        // The topics of an imported cluster exist already, and are adopted where they are.
-        var topics = new TopicPlanner(draft, usable, ImportRules.OriginOf(draft.Image, name)?.Region.Name ?? here, WhyNotAutomatic);
-        Array.ForEach(wish.Topics ?? [], topics.Plan);
-        bundles.CheckTopics();
+        var firstRule = draft.Changes.Count;
         PlanAcls();
         PlanPolicies("", wish.Policies, "policies");
         foreach (var topic in (wish.Topics ?? []).Where(static topic => topic?.Name is not null))
@@ -109,6 +102,20 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             }
         }
 
+        // The policies decide where topics can be. But the plan lists them after the topics.
+        var ruleChanges = draft.Changes[firstRule..];
+        draft.Changes.RemoveRange(firstRule, ruleChanges.Count);
+        var planned = draft.Image.Tenants.Find(name);
+        var usable = (regions.Count > 0 ? regions : draft.Image.Regions.Keys).Where(region => DataRegions.Allow(planned, region)).ToList();
+        usable.AddRange(usable.Count == 0 ? TopicPolicy.RegionsIn(DataRegions.Of(planned)) : []);
+        var bundles = new BundlePlanner(draft, usable, here, WhyNotAutomatic);
+        Array.ForEach(wish.Bundles ?? [], bundles.Plan);
+
+        // The topics of an imported cluster exist already, and are adopted where they are.
+        var topics = new TopicPlanner(draft, usable, ImportRules.OriginOf(draft.Image, name)?.Region.Name ?? here, WhyNotAutomatic);
+        Array.ForEach(wish.Topics ?? [], topics.Plan);
+        bundles.CheckTopics();
+        draft.Changes.AddRange(ruleChanges);
         var credentials = PlanCredentials();
 
         // An onboarding knows neither settings, nor failover modes, nor bundles, and takes a limited number of topics. The others are created after it.

@@ -54,7 +54,11 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             }
         }
 
-        return Answer(planner.Changes, planner.Problems, pending, credentials);
+        var policies = planner.Tenants.Where(_ => !body.DryRun && planner.Problems.Count == 0)
+            .SelectMany(static tenant => tenant.Commands).OfType<FederationCommand.SetPolicy>();
+        var effects = await Task.WhenAll(policies.Select(set => PolicyWarnings.FindAsync(control, set, cancel))).ConfigureAwait(false);
+        string[] all = [.. effects.SelectMany(static some => some)];
+        return Answer(planner.Changes, planner.Problems, pending, credentials) with { Warnings = all.Length > 0 ? all : null };
     }
 
     private static ApplyResult Answer(List<ApplyChange> changes, List<ApplyProblem> problems, List<string> pending, List<IssuedCredential> credentials) =>
@@ -177,11 +181,15 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
         return new(outcome.Error, outcome.Message ?? outcome.Bundle?.Reason, null, outcome.IsComplete);
     }
 
-    /// <summary>If a client has created the topic, its bundle may have adopted it since the plan was made.</summary>
+    /// <summary>If a client has created the topic, its bundle or a policy may have adopted it since the plan was made.</summary>
     private async Task<ControlOutcome> CreateAsync(FederationCommand.CreateTopic topic, CancellationToken cancel)
     {
         var outcome = await control.CreateTopicAsync(topic, adopt: true, cancel).ConfigureAwait(false);
-        return outcome.Error == FederationError.Conflict && ledger.Image is var image && image.Topics.TryGetValue(QualifiedName.Of(topic.Tenant, topic.Name), out var member) && image.BundleOf(member) is not null
+        return outcome.Error == FederationError.Conflict && ledger.Image is var image
+            && image.Topics.TryGetValue(QualifiedName.Of(topic.Tenant, topic.Name), out var member)
+            && (image.BundleOf(member) is not null
+                || (member.ClientsMayDelete && member.Home.Name == topic.Home && member.Failover == topic.Failover
+                    && topic.Mirrors.All(mirror => member.IsIn(new(mirror)))))
             ? await control.CompleteAsync(member, cancel, hasRecords: true).ConfigureAwait(false)
             : outcome;
     }

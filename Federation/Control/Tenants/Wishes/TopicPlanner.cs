@@ -1,6 +1,7 @@
 using Federation.Control.Topics;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Policies;
 using Kernel;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -86,6 +87,7 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
         var log = draft.Image.BundleOfTopic(draft.Tenant, name) is { } bundle ? draft.Image.LogOf(bundle) : null;
         var homes = topic.ActiveActive ?? [topic.Home ?? log?.Home.Name ?? (usable.Contains(here) ? here : usable[0])];
         var mirrors = topic.Mirrors ?? [.. log?.Mirrors.Select(static region => region.Name) ?? usable.Except(homes)];
+        mirrors = [.. mirrors, .. log is null ? MirrorPolicy.RegionsOf(draft.Image, draft.Tenant, name).Except(mirrors).Except(homes) : []];
         if (topic.ActiveActive is null)
         {
             var create = new FederationCommand.CreateTopic(draft.Tenant, name, partitions, homes[0], mirrors, configs) { Failover = mode };
@@ -160,6 +162,7 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
         // If the file names no home, and the home has moved to one of the file's mirrors, the former home is a mirror that the file does not list.
         string[] present = whole is null ? [.. existing.Mirrors.Select(static region => region.Name)] : MirrorsOf(whole, parts);
         var unlisted = present.Except(topic.Mirrors ?? []).Except(topic.ActiveActive ?? []).Where(region => region != topic.Home).ToList();
+        unlisted.RemoveAll(MirrorPolicy.RegionsOf(draft.Image, draft.Tenant, name).Contains);
         if (topic.Mirrors is { } listed && unlisted.Count > (whole is null && topic.Home is null && listed.Contains(existing.Home.Name) ? 1 : 0))
         {
             draft.Problem(

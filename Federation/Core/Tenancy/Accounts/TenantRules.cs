@@ -56,7 +56,7 @@ public static class TenantRules
                 : NoCredential(account, revoke.Name),
             FederationCommand.ImportPassword import => ImportedPasswordRules.Decide(image, account, import),
             FederationCommand.ChangeAcls change => Change(account, change),
-            FederationCommand.SetPolicy set => PolicyRules.Decide(account, set),
+            FederationCommand.SetPolicy set => PolicyRules.Decide(image, account, set),
             FederationCommand.OfClients clients => Clients.ClientRules.Decide(image, account, clients, now),
             FederationCommand.OfDrill drill => Drills.DrillRules.Decide(image, drill, now),
             FederationCommand.OfGroup group => Consumers.GroupRules.Decide(account, group, now),

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.IO.Enumeration;
+using System.Text.Json.Serialization;
 using Kernel;
 using Protocol.Wire;
 using Protocol.Wire.Records;
@@ -30,6 +31,8 @@ public sealed record TopicPolicy(
     public const string NamesRule = "topic-names";
     public const string KeySchemaRule = "key-schema";
     public const string ValueSchemaRule = "value-schema";
+    internal const string MirrorsRule = "mirrors";
+    internal const string DataRegionsRule = "data-regions";
 
     /// <summary>The <see cref="MaxRetentionMs"/> of a topic without a limit, whose tenant has one.</summary>
     public const long AnyRetention = long.MaxValue;
@@ -40,12 +43,28 @@ public sealed record TopicPolicy(
     public static readonly TopicPolicy None = new();
 
     /// <summary>The names of all rules.</summary>
-    public static ImmutableArray<string> Rules { get; } = [AllAcksRule, IdempotenceRule, MaxBatchRule, MaxRecordRule, MaxRetentionRule, NamesRule, KeySchemaRule, ValueSchemaRule];
+    public static ImmutableArray<string> Rules { get; } =
+    [
+        AllAcksRule, IdempotenceRule, MaxBatchRule, MaxRecordRule, MaxRetentionRule, NamesRule, KeySchemaRule, ValueSchemaRule,
+        MirrorsRule, DataRegionsRule,
+    ];
+
+    /// <summary>The regions in which new topics get mirrors, separated by commas. Empty exempts a topic from its tenant's rule.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Mirrors { get; init; }
+
+    /// <summary>The only regions that may store the tenant's records and schemas, separated by commas.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? DataRegions { get; init; }
 
     /// <summary>The rules of this policy, and those of the other one that this policy does not have.</summary>
     public TopicPolicy Or(TopicPolicy other) => new(
         AllAcks ?? other.AllAcks, Idempotence ?? other.Idempotence, MaxBatchBytes ?? other.MaxBatchBytes, MaxRetentionMs ?? other.MaxRetentionMs, Names ?? other.Names,
-        KeySchema ?? other.KeySchema, ValueSchema ?? other.ValueSchema, MaxRecordBytes ?? other.MaxRecordBytes);
+        KeySchema ?? other.KeySchema, ValueSchema ?? other.ValueSchema, MaxRecordBytes ?? other.MaxRecordBytes)
+    {
+        Mirrors = Mirrors ?? other.Mirrors,
+        DataRegions = DataRegions ?? other.DataRegions,
+    };
 
     /// <summary>The policy without one of its rules.</summary>
     public TopicPolicy Without(string rule) => rule switch
@@ -58,6 +77,8 @@ public sealed record TopicPolicy(
         NamesRule => this with { Names = null },
         KeySchemaRule => this with { KeySchema = null },
         ValueSchemaRule => this with { ValueSchema = null },
+        MirrorsRule => this with { Mirrors = null },
+        DataRegionsRule => this with { DataRegions = null },
         _ => this,
     };
 
@@ -182,6 +203,9 @@ public sealed record TopicPolicy(
             : ("The batch cannot be decompressed and read, so the sizes of its records are unknown.", "none");
         return (ErrorCode.InvalidRecord, Reason(tenant, topic, why, $"{MaxRecordRule}={change}"));
     }
+
+    /// <summary>The names in <see cref="Mirrors"/> or <see cref="DataRegions"/>.</summary>
+    internal static string[] RegionsIn(string? rule) => string.IsNullOrEmpty(rule) ? [] : rule.Split(',');
 
     /// <summary>An error message: the reason, and the command that changes the rule.</summary>
     /// <param name="topic">The topic's name; null if it is unknown or does not matter.</param>

@@ -1,3 +1,7 @@
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Clients;
+
 namespace Tests.Simulation.Federated.Operating;
 
 /// <summary>Starts the machines of a plan, and creates its clusters, topics and bundle with `fed`.</summary>
@@ -28,7 +32,8 @@ internal sealed class SetUp(World world, Fed fed)
         var regions = PlacementOf(_plan, _plan.Home, isInBundle: true);
         foreach (var topic in _plan.Topics.Where(static topic => !topic.IsLocal))
         {
-            await fed.UntilDoneAsync(CreationOf(topic, _plan, _plan.Home));
+            var isOfClient = _plan.Has(Feature.Policies) && topic == _plan["orders"];
+            await (isOfClient ? CreateAsClientAsync(topic) : fed.UntilDoneAsync(CreationOf(topic, _plan, _plan.Home)));
         }
 
         if (_plan.Has(Feature.Bundle))
@@ -36,6 +41,27 @@ internal sealed class SetUp(World world, Fed fed)
             await fed.UntilDoneAsync($"topic create {Plan.SpareTopic} --partitions 1 {regions}");
             await fed.UntilDoneAsync($"bundle create app --prefix {Plan.BundlePrefix} {regions}");
         }
+    }
+
+    /// <summary>The topic gets its mirrors from a policy. Only then can it have the settings that need a mirror.</summary>
+    private async Task CreateAsClientAsync(TopicPlan topic)
+    {
+        var regions = string.Join(',', _plan.Regions);
+        await fed.UntilDoneAsync($"policy set demo data-regions={regions}");
+        await fed.UntilDoneAsync($"policy set demo/{topic} mirrors={regions}");
+        var request = new CreateTopicsRequest { TimeoutMs = 5_000 };
+        request.Topics.Add(new() { Name = topic.Name, NumPartitions = TopicPlan.Partitions, ReplicationFactor = -1 });
+        foreach (var setting in SettingsOf(topic with { HasRpoZero = false }).Select(static setting => setting.Split('=')))
+        {
+            request.Topics[0].Configs.Add(new() { Name = setting[0], Value = setting[1] });
+        }
+
+        await world.AskAsync(_plan.Home, $"create {topic}", client => client.CallAsync(request, 7, static (CreateTopicsResponse answer) =>
+            answer.Topics[0].ErrorCode == (short)ErrorCode.TopicAlreadyExists ? default : answer.Topics[0].ErrorCode));
+        await World.EventuallyAsync("N6", () => Task.FromResult(
+            world.Find(topic) is { HomeId: not null } found && found.Mirrors.Length == _plan.Regions.Count - 1 ? null : "no mirrors"));
+        var (mode, rpo) = (_plan.Has(Feature.AutoFailover) ? "auto" : "manual", topic.HasRpoZero ? " --config rpo.max=0" : "");
+        await fed.UntilDoneAsync($"topic alter {topic} --failover {mode}{rpo}");
     }
 
     private static IEnumerable<string> SettingsOf(TopicPlan topic) =>

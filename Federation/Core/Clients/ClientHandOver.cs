@@ -72,6 +72,7 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
         bool IsLeaving(string group) => machine.Image.BundleOfId(tenant, group) is null && GoesThisWay(principals.GetValueOrDefault(group));
 
         _groups.UnionWith(principals.Keys.Where(IsLeaving));
+        _groups.UnionWith(Planned(isGroup: true).Where(group => machine.Image.BundleOfId(tenant, group) is null));
         var commitsEnd = machine.Now + TimeSpan.FromMilliseconds(routing.Change!.CommitWaitMs);
         while (true)
         {
@@ -94,6 +95,9 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
             yield return Wait($"group {left[0].Name} still has members in {from}{silent}");
         }
     }
+
+    private IEnumerable<string> Planned(bool isGroup) => (routing.Change!.Uses ?? [])
+        .Where(use => use.From == from.Name && use.To == to.Name && use.IsGroup == isGroup).Select(static use => use.Name);
 
     private bool GoesThisWay(string? principal) =>
         routing.IsLeaving(principal, from.Name) && routing.Change!.Next.RegionOf(principal, from.Name) == to.Name;
@@ -120,7 +124,7 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     private IEnumerable<RegionCall> AwaitRecords()
     {
         var read = _clients.Applications.Where(client => GoesThisWay(client.Principal)).SelectMany(static client => client.ReadTopics);
-        var mirrors = Topics.IntersectBy(read, static topic => topic.Name).Where(topic => topic.Home != to)
+        var mirrors = Topics.IntersectBy(read.Concat(Planned(isGroup: false)), static topic => topic.Name).Where(topic => topic.Home != to)
             .ToDictionary(static topic => topic.HomeId!.Value);
         Dictionary<Guid, ReplicaState> wanted = [];
         while (mirrors.Count > 0)

@@ -2,6 +2,7 @@ using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
+using Kernel;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -14,6 +15,9 @@ internal sealed record MovingClient(ClientApplication Client, string From, strin
 /// <summary>The procedure that finds out what a wish would do to a tenant's clients, and whether it is refused. Pure.</summary>
 internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWish wish)
 {
+    /// <summary>So many fit into one record of the ledger. Only the gateways remember further ones.</summary>
+    private const int MaxUses = 500;
+
     private readonly Dictionary<string, (RegionClients Clients, TenantFacts Facts)> _answers = [];
     private readonly Dictionary<string, string> _failures = [];
 
@@ -75,7 +79,14 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         }
 
         var skipped = ways.Select(static way => way.From).Distinct().Where(_failures.ContainsKey);
-        Command = Refusal is null ? new(tenant, routing.Number, new(next, CommitWaitMs, [.. skipped])) : null;
+        Command = Refusal is null ? new(tenant, routing.Number, new(next, CommitWaitMs, [.. skipped]) { Uses = Uses() }) : null;
+    }
+
+    private List<ClientUse> Uses()
+    {
+        var groups = Moving.SelectMany(static one => one.Client.Groups.Select(name => new ClientUse(one.From, one.To, name, true)));
+        var topics = Moving.SelectMany(static one => one.Client.ReadTopics.Select(name => new ClientUse(one.From, one.To, name, false)));
+        return [.. groups.Concat(topics).Where(static use => use.Name.Length <= Limits.MaxTopicNameChars).Distinct().Take(MaxUses)];
     }
 
     private IEnumerable<RegionCall> Ask(string region)

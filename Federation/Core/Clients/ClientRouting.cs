@@ -6,7 +6,14 @@ namespace Federation.Core.Clients;
 /// <summary>New routes that apply once the groups have left their old regions, and the new regions have their offsets.</summary>
 /// <param name="CommitWaitMs">How long members may take to commit and leave.</param>
 /// <param name="Skipped">The regions that are not asked, because they are lost.</param>
-public sealed record ClientChange(ClientRoutes Next, long CommitWaitMs, ImmutableArray<string> Skipped);
+public sealed record ClientChange(ClientRoutes Next, long CommitWaitMs, ImmutableArray<string> Skipped)
+{
+    /// <summary>What the leaving clients read when the change began. Gateways that restart meanwhile do not know it.</summary>
+    public IReadOnlyList<ClientUse>? Uses { get; init; }
+}
+
+/// <summary>A group or a topic of clients that go from one region to another.</summary>
+public sealed record ClientUse(string From, string To, string Name, bool IsGroup);
 
 /// <summary>A number that a region's gateways add to leader epochs.</summary>
 public sealed record RegionShift(string Region, long Shift);

@@ -51,6 +51,20 @@ public sealed class ClientChangesTests
     }
 
     [Theory]
+    [InlineData("offset", "lacks the last commit of group g")]
+    [InlineData("records", "lacks records")]
+    public void A_switch_also_waits_if_the_gateways_restart_and_forget_their_clients(string behind, string reason)
+    {
+        _behind = "gateway";
+        var request = Ask(ToUs);
+        _clients.Clear();
+        _behind = behind;
+        Run(40);
+        Assert.Contains(reason, request.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Equal("eu", Serving);
+    }
+
+    [Theory]
     [InlineData(false, "us")]
     [InlineData(true, "eu")]
     public void Late_members_are_removed_unless_a_silent_gateway_could_take_them_again(bool isSilent, string serving)

@@ -177,6 +177,11 @@ internal static class CommandTree
             try
             {
                 var code = await action(client, parsed, parsed.GetValue(Format)!, cancel).ConfigureAwait(false);
+                foreach (var warning in client.Warnings.Distinct())
+                {
+                    await parsed.InvocationConfiguration.Error.WriteLineAsync($"fed: warning: {warning}").ConfigureAwait(false);
+                }
+
                 if (client.Unconfirmed is { } regions)
                 {
                     await parsed.InvocationConfiguration.Error.WriteLineAsync($"fed: {UnconfirmedAccess.Describe(regions)}").ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
@@ -46,6 +47,9 @@ internal sealed class ControlClient(
     /// <summary>The regions that have not confirmed the last change of access; null if all have.</summary>
     public string? Unconfirmed { get; private set; }
 
+    /// <summary>The warnings in all answers so far.</summary>
+    public ConcurrentQueue<string> Warnings { get; } = [];
+
     /// <summary>Returns the resource under the path, or the default value if there is none, or if the region has an older version without this path.</summary>
     public async Task<T?> TryGetAsync<T>(ControlCall<T> call, CancellationToken cancel)
     {
@@ -72,6 +76,7 @@ internal sealed class ControlClient(
             }
 
             Unconfirmed = answer.Headers.TryGetValues(UnconfirmedAccess.Header, out var regions) ? string.Join(", ", regions) : null;
+            (answer.Headers.TryGetValues(WarningHeader.Name, out var warnings) ? warnings : []).ToList().ForEach(Warnings.Enqueue);
             var tolerant = Tolerant(call.Answer);
             var value = await answer.Content.ReadFromJsonAsync(tolerant, cancel).ConfigureAwait(false)
                 ?? throw new CliException($"{Address} sent an empty answer", ExitCode.Error);

@@ -65,6 +65,7 @@ internal static class ApplyCommand
 
                     code = Math.Max(code, status);
                     done.Add(result);
+                    Array.ForEach(result.Warnings ?? [], client.Warnings.Enqueue);
                     await SaveAsync(result.Credentials, parsed.GetValue(secrets), cancel).ConfigureAwait(false);
                     result.Pending.Except(plan.Pending).ToList().ForEach(Output.Say);
                 }

@@ -13,7 +13,8 @@ internal static class PolicyCommands
         var who = new Argument<string>("TENANT[/TOPIC]") { Description = "The tenant, or one of its topics, whose rules replace the same rules of the tenant" };
         var rules = new Argument<string[]>("RULE")
         {
-            Description = "acks=all idempotence=required max-batch=1MB max-record=100KB max-retention=7d topic-names=orders-*,billing-* value-schema=registered; none removes a rule",
+            Description = "acks=all idempotence=required max-batch=1MB max-record=100KB max-retention=7d topic-names=orders-*,billing-* "
+                + "value-schema=registered mirrors=us data-regions=eu; none removes a rule",
             Arity = ArgumentArity.OneOrMore,
         };
         return new Command("set", "Sets rules") { who, rules }.Does(async (client, parsed, format, cancel) =>
@@ -21,6 +22,7 @@ internal static class PolicyCommands
             var parts = parsed.GetValue(who)!.Split('/', 2);
             var body = new SetPolicyBody { Topic = parts.ElementAtOrDefault(1), Rules = QuotaCommands.Read(parsed.GetValue(rules)!, "rule", "acks=all") };
             var (policies, code) = await client.SendAsync(TenantCalls.SetPolicy(parts[0], body), cancel).ConfigureAwait(false);
+            Array.ForEach(policies.Warnings ?? [], client.Warnings.Enqueue);
             Print(policies, format);
             return code;
         });

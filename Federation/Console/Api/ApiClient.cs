@@ -80,7 +80,10 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
             return new(
                 JsonSerializer.Deserialize<T>(bytes.Span, names) ?? throw new JsonException("it is null"),
                 response.StatusCode != StatusCodes.Status202Accepted,
-                response.Headers[UnconfirmedAccess.Header] is [{ } regions] ? [UnconfirmedAccess.Describe(regions)] : []);
+                [
+                    .. response.Headers[UnconfirmedAccess.Header].OfType<string>().Select(UnconfirmedAccess.Describe),
+                    .. response.Headers[WarningHeader.Name].OfType<string>(),
+                ]);
         }
         catch (JsonException e)
         {

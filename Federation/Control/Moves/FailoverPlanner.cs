@@ -9,6 +9,7 @@ using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Settings;
+using Federation.Core.Tenancy.Policies;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 
@@ -65,7 +66,8 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         {
             var best = image.BundleOf(topic) is { } bundle ? ofBundles[bundle.LogClusterName] : mirrors.MostComplete(topic);
             RegionId? target = to is null ? best : topic.Mirrors.Contains(new RegionId(to)) ? new RegionId(to) : null;
-            var replicas = target is { } home ? mirrors.Gathered(topic, home) : [];
+            var account = image.Tenants.Find(topic.Tenant.Name);
+            var replicas = target is { } home && DataRegions.Allow(account, home.Name) ? mirrors.Gathered(topic, home) : [];
             return (Topic: topic, To: replicas.Count > 0 ? target : null, Replicas: replicas);
         });
         var differences = DifferencesAsync(

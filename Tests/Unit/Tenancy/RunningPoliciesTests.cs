@@ -104,7 +104,8 @@ public sealed class RunningPoliciesTests(RunningRegions regions) : IClassFixture
     private async Task CreateTenantAsync(string name)
     {
         await regions.RowsAsync($"tenant create {name}");
-        var credential = JsonNode.Parse((await regions.FedAsync($"credential create test --tenant {name} -o json")).Output)!;
+        using var answer = await regions.Http.PostAsJsonAsync($"{regions.Url()}/v1/tenants/{name}/credentials", new { name = "test" });
+        var credential = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!;
         _user = ((string)credential["username"]!, (string)credential["password"]!);
     }
 
@@ -125,7 +126,7 @@ public sealed class RunningPoliciesTests(RunningRegions regions) : IClassFixture
     }
 
     private async Task<bool> StatusHasAsync(string text) =>
-        (await regions.FedAsync("status -o json")).Output.Contains(text, StringComparison.Ordinal);
+        (await regions.Http.GetStringAsync($"{regions.Url()}/v1/status")).Contains(text, StringComparison.Ordinal);
 
     private Task<string> RegisterAsync(string region) => RegistryAsync(region, "subjects/cards/versions", new { schema = "\"string\"" });
 

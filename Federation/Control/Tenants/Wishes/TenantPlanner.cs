@@ -83,7 +83,6 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         }
 
         var firstRule = draft.Changes.Count;
-        PlanAcls();
         PlanPolicies("", wish.Policies, "policies");
         foreach (var topic in (wish.Topics ?? []).Where(static topic => topic?.Name is not null))
         {
@@ -115,6 +114,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         var topics = new TopicPlanner(draft, usable, ImportRules.OriginOf(draft.Image, name)?.Region.Name ?? here, WhyNotAutomatic);
         Array.ForEach(wish.Topics ?? [], topics.Plan);
         bundles.CheckTopics();
+        PlanAcls();
         draft.Changes.AddRange(ruleChanges);
         var credentials = PlanCredentials();
 

@@ -52,7 +52,7 @@ internal static class ClusterCommands
         return new Command("cluster", "The clusters of the regions, and their brokers")
         {
             MembershipCommands.BuildList(), MembershipCommands.BuildAdd(), MembershipCommands.BuildDrain(), MembershipCommands.BuildRemove(),
-            status, TrafficCommands.BuildDisks(), ReplicaCommands.BuildBalance(),
+            status, SettingCommands.BuildBroker(), TrafficCommands.BuildDisks(), ReplicaCommands.BuildBalance(),
         };
     }
 

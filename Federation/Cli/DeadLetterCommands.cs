@@ -192,8 +192,10 @@ internal static class DeadLetterCommands
     private static async Task<int> ListTopicsAsync(ControlClient client, ParseResult parsed, CancellationToken cancel)
     {
         var (list, code) = await client.SendAsync(DeadLetterCalls.Topics(parsed.GetValue(Tenant)), cancel).ConfigureAwait(false);
-        GroupCommands.Print(parsed, list, DeadLetterJson.Default.DeadLetterTopicList, ["TENANT", "TOPIC", "REGION", "RECORDS"],
-            list.Topics.Select(static topic => new[] { topic.Tenant, topic.Name, topic.Region, MirrorTable.Known(topic.Records) }));
+        Output.Print(
+            list, DeadLetterJson.Default.DeadLetterTopicList, CommandTree.FormatOf(parsed), ["TENANT", "TOPIC", "REGION", "RECORDS"],
+            list.Topics.Select(static topic => new[] { topic.Tenant, topic.Name, topic.Region, MirrorTable.Known(topic.Records) }),
+            parsed.InvocationConfiguration.Output, keepsTenant: true);
         Output.SayIfEmpty(parsed, list.Topics, "No topic has dlq or dlt in its name. `fed dlq list TOPIC` reads a topic with any name.");
         GroupCommands.Say(parsed, [], list.Troubles);
         return code;

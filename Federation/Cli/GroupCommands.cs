@@ -49,8 +49,8 @@ internal static class GroupCommands
             Print(parsed, list, GroupJson.Default.GroupList, ["TENANT", "GROUP", "REGION", "STATE", "MEMBERS", "LAG", "SECONDS", "STATUS", "TYPE"],
                 list.Groups.SelectMany(g => g.Regions.Select(r => (string[])
                 [
-                    g.Tenant, g.Name, r.Region, r.State, $"{r.Members}", MirrorTable.Known(r.Details?.Lag?.LagRecords ?? r.Lag), SecondsOf(r.Details?.Lag), r.Details?.Lag?.Status ?? "?",
-                    r.Details?.Type ?? "?",
+                    g.Tenant, g.Name, r.Region, r.State, $"{r.Members}", MirrorTable.Known(r.Details?.Lag?.LagRecords ?? r.Lag),
+                    SecondsOf(r.Details?.Lag), r.Details?.Status ?? r.Details?.Lag?.Status ?? "?", r.Details?.Type ?? "?",
                 ])));
             Output.SayIfEmpty(parsed, list.Groups, "No region reports a consumer group. Groups are listed when their consumers have joined or committed offsets.");
             Say(parsed, list.Groups.SelectMany(Explain), list.Troubles);
@@ -61,12 +61,24 @@ internal static class GroupCommands
     private static Command Describe()
     {
         var (name, tenant) = (NameArgument(), TenantOption());
-        var describe = new Command("describe", "One group's position, lag and status in every partition and region") { name, tenant };
+        var members = new Option<bool>("--members") { Description = "Only the members. Without it, a pipe gets only the positions" };
+        const string Description = "One group's position, lag and status in every partition and region, and its members";
+        var describe = new Command("describe", Description) { name, tenant, members };
         describe.Aliases.Add("show");
         return describe.Does(async (client, parsed, format, cancel) =>
         {
-            var call = GroupCalls.Describe(parsed.GetValue(name)!, parsed.GetValue(tenant), lag: true);
+            var call = GroupCalls.Describe(parsed.GetValue(name)!, parsed.GetValue(tenant), lag: true, members: true);
             var (list, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
+            var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
+            if (parsed.GetValue(members))
+            {
+                var known = list.Members ?? throw new CliException("the region's version does not list members", ExitCode.Error);
+                PrintMembers(list, format, output);
+                Output.SayIfEmpty(parsed, known, "No region reports a member of the group.");
+                Say(parsed, [], list.Troubles);
+                return code;
+            }
+
             var rows = list.Groups.SelectMany(g => g.Regions).SelectMany(r => r.AllPartitions().Select(p => (r.Region, At: p)))
                 .OrderBy(row => row.At.Topic, StringComparer.Ordinal).ThenBy(row => row.At.Partition);
             Print(parsed, list, GroupJson.Default.GroupList, ["TOPIC", "PARTITION", "REGION", "POSITION", "END", "LAG", "SECONDS", "CATCH-UP", "RETENTION", "STATUS"],
@@ -78,10 +90,22 @@ internal static class GroupCommands
                     row.At.Lag is null ? "?" : Roughly(row.At.Lag.CatchUpSeconds), row.At.Lag is null ? "?" : Roughly(row.At.Lag.RetentionSeconds), row.At.Lag?.Status ?? "?",
                 ]));
             Output.SayIfEmpty(parsed, rows.ToArray(), "The group has committed no offset, so its lag is unknown.");
+            if (format == Output.Table && list.Members is [_, ..])
+            {
+                // Scripts may expect only one table.
+                var to = Output.IsTerminal(output) ? output : error;
+                await to.WriteLineAsync().ConfigureAwait(false);
+                PrintMembers(list, format, to);
+            }
+
             Say(parsed, list.Groups.SelectMany(Explain), list.Troubles);
             return code;
         });
     }
+
+    private static void PrintMembers(GroupList list, string format, TextWriter to) => Output.Print(
+        list, GroupJson.Default.GroupList, format, ["REGION", "CLIENT", "HOST", "PARTITIONS", "MEMBER"],
+        list.Members!.Select(one => new[] { one.Region, one.ClientId, one.Host ?? "?", one.DescribeAssignment(), one.MemberId }), to);
 
     private static Command Limits()
     {

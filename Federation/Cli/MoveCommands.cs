@@ -21,13 +21,14 @@ internal static class MoveCommands
         var tenant = new Option<string?>("--tenant") { Description = "The tenant that owns the topics (default: demo)" };
         var cancelMove = new Option<bool>("--cancel") { Description = "Cancel a move before the new home takes over; the old home then accepts writes again" };
         return new Command("move", "Moves the home of topics to another region without losing a record")
-            { names, To, tenant, cancelMove }.WithMoveOptions()
+            { names, To, tenant, TopicCommands.Region, cancelMove }.WithMoveOptions()
             .Does(async (client, parsed, format, cancel) =>
             {
                 var topics = parsed.GetValue(names)!;
                 if (!parsed.GetValue(cancelMove))
                 {
                     var body = new MoveBody { Topics = topics, To = parsed.GetValue(To), Tenant = parsed.GetValue(tenant) };
+                    body = body with { From = parsed.GetValue(TopicCommands.Region) };
                     return await MoveAsync(client, body.With(parsed), format, cancel).ConfigureAwait(false);
                 }
 
@@ -99,7 +100,7 @@ internal static class MoveCommands
     internal static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
     {
         await Differences.OfMoveAsync(client, body, cancel).ConfigureAwait(false);
-        var (moves, code) = await client.SendAsync(MoveCalls.Begin(body), cancel).ConfigureAwait(false);
+        var (moves, code) = await BeginAsync(client, body, cancel).ConfigureAwait(false);
         Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
         Explain(moves);
         foreach (var topic in moves.Staying ?? [])
@@ -149,6 +150,20 @@ internal static class MoveCommands
     private static Task<int> LeaveAsync(ControlClient client, ParseResult parsed, MoveBody body, string format, CancellationToken cancel) =>
         parsed.GetValue(WithClients)
             ? Clients.SwitchRun.WithHomesAsync(client, body, parsed, format, cancel) : MoveAsync(client, body, format, cancel);
+
+    /// <summary>The region may be lost, or the request may time out, after some homes have moved.</summary>
+    private static async Task<ControlAnswer<MoveList>> BeginAsync(ControlClient client, MoveBody body, CancellationToken cancel)
+    {
+        try
+        {
+            return await client.SendAsync(MoveCalls.Begin(body), cancel).ConfigureAwait(false);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.Unreachable)
+        {
+            Output.Say("Moves that have begun continue. `fed moves` shows them, and `fed topic list` the present homes.");
+            throw;
+        }
+    }
 
     /// <summary>`fed moves close`.</summary>
     private static Command BuildClose()

@@ -5,23 +5,31 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
 
-/// <summary>`fed topic …`: federated topics.</summary>
+/// <summary>`fed topic …`: topics, whoever has created them.</summary>
 internal static class TopicCommands
 {
     private const string RpoMax = "rpo.max";
+
+    /// <summary>Chooses among topics that clients have created with the same name.</summary>
+    internal static readonly Option<string?> Region = new("--region")
+    {
+        Description = "The topic's region, if several regions each have a topic with this name", CustomParser = RegionNames.Read,
+    };
 
     private static readonly Option<string?> Tenant = new("--tenant") { Description = "The tenant that owns the topics (default: demo; for `list`: all tenants)" };
     private static readonly Argument<string> Name = new("name") { Description = "The topic" };
 
     public static Command Build()
     {
-        var topic = new Command("topic", "Federated topics: one region, the home, accepts writes; other regions have mirrors with identical offsets");
+        var topic = new Command("topic", "Topics: one region, the home, accepts writes; other regions have mirrors with identical offsets");
         topic.Aliases.Add("topics");
         topic.Add(Create());
         topic.Add(List());
         topic.Add(Describe());
+        topic.Add(SettingCommands.BuildTopic(Name, Tenant));
         topic.Add(Alter());
         topic.Add(Delete());
+        topic.Add(DeleteRecordsCommand.Build(Name, Tenant));
         topic.Add(MoveCommands.BuildMove());
         topic.Add(RemovalCommands.BuildWriter());
         topic.Add(ReplicaCommands.BuildReassign(Name, Tenant));
@@ -103,7 +111,7 @@ internal static class TopicCommands
         var config = Config("A setting to change, such as retention.ms=7d; repeatable. Other settings stay. Mirrors get it too");
         var reset = new Option<string[]>("--delete-config") { Description = "A setting that returns to the cluster's default; repeatable", AllowMultipleArgumentsPerToken = true };
         const string Description = "Changes settings or the failover mode, or adds partitions, mirrors, or regions that write to an active-active topic";
-        return new Command("alter", Description) { Name, config, reset, partitions, failover, mirror, activeActive, Tenant }
+        return new Command("alter", Description) { Name, config, reset, partitions, failover, mirror, activeActive, Tenant, Region }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var settings = Changes(parsed.GetValue(config) ?? [], parsed.GetValue(reset) ?? []);
@@ -119,7 +127,7 @@ internal static class TopicCommands
                 }
 
                 await Differences.OfMirrorsAsync(client, parsed.GetValue(Tenant), body.ActiveActive ?? body.Mirrors, cancel).ConfigureAwait(false);
-                var call = TopicCalls.Alter(parsed.GetValue(Name)!, parsed.GetValue(Tenant), body);
+                var call = TopicCalls.Alter(parsed.GetValue(Name)!, parsed.GetValue(Tenant), body, parsed.GetValue(Region));
                 var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 Print(parsed, topic, code, format);
                 if (body.Configs is not null && code == ExitCode.Partial)
@@ -184,20 +192,25 @@ internal static class TopicCommands
     private static Command List()
     {
         var federated = new Option<bool>("--federated") { Description = "Only federated topics" };
-        var list = new Command("list", "The topics of all regions. Those that Kafka clients created have the state `local`: they are in one region only") { Tenant, federated };
+        var sort = new Option<string>("--sort") { Description = "size: the largest first, with their sizes" }.OneOf("name", "size");
+        const string Description =
+            "The topics of all regions. Those that Kafka clients created have the state `local`: they are in one region only";
+        var list = new Command("list", Description) { Tenant, federated, sort };
         list.Aliases.Add("get");
         return list.Does(async (client, parsed, format, cancel) =>
         {
-            var call = TopicCalls.List(parsed.GetValue(Tenant), local: !parsed.GetValue(federated));
+            var call = TopicCalls.List(
+                parsed.GetValue(Tenant), local: !parsed.GetValue(federated), sort: parsed.GetValue(sort), hidesCommitLogs: true);
             var (topics, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
-            PrintTable(topics, ControlJson.Default.TopicList, [.. topics.Topics, .. (topics.Local ?? []).Select(RowOf)], format);
-            Output.SayIfEmpty(
-                parsed,
-                topics.Topics,
-                "There are no federated topics. `fed topic create NAME --home REGION --mirror REGION` creates one. With --adopt, it takes over a topic that a Kafka client created.");
+            TopicResource[] all = [.. topics.Topics, .. (topics.Local ?? []).Select(RowOf)];
+            PrintTable(parsed, topics, ControlJson.Default.TopicList, all, format);
+            var kind = parsed.GetValue(federated) ? "federated topics" : "topics";
+            Output.SayIfEmpty(parsed, all, $"There are no {kind}. `fed topic create NAME --home REGION --mirror REGION` creates one.");
             foreach (var (region, reason) in topics.Unreachable ?? [])
             {
-                await parsed.InvocationConfiguration.Error.WriteLineAsync($"fed: topics that clients created in {region} are not listed: {reason}").ConfigureAwait(false);
+                var missing = topics.Sizes is null ? "topics that clients created" : "some topics or sizes";
+                await parsed.InvocationConfiguration.Error.WriteLineAsync($"fed: {missing} in {region} are not listed: {reason}")
+                    .ConfigureAwait(false);
             }
 
             return code;
@@ -211,15 +224,17 @@ internal static class TopicCommands
 
     private static Command Describe()
     {
-        var describe = new Command("describe", "One federated topic with its settings, and its partitions in the region's cluster") { Name, Tenant };
+        var describe = new Command("describe", "One topic with its settings, and its partitions in a region") { Name, Tenant, Region };
         describe.Aliases.Add("show");
         return describe.Does(async (client, parsed, format, cancel) =>
         {
-            var call = TopicCalls.Describe(parsed.GetValue(Name)!, parsed.GetValue(Tenant));
+            var call = TopicCalls.Describe(parsed.GetValue(Name)!, parsed.GetValue(Tenant), parsed.GetValue(Region));
             var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
 
             // Scripts may expect only the topic's line, as in the first release.
-            var partitions = format == Output.Table && !Output.IsTerminal(Console.Out) ? null : await PartitionsAsync(client, parsed, cancel).ConfigureAwait(false);
+            var region = topic.State == "local" ? topic.Home : parsed.GetValue(Region);
+            var partitions = format == Output.Table && !Output.IsTerminal(Console.Out) ? null
+                : await PartitionsAsync(client, parsed, region, cancel).ConfigureAwait(false);
             Print(parsed, topic with { Layout = partitions }, format);
             if (format == Output.Table)
             {
@@ -265,11 +280,12 @@ internal static class TopicCommands
     }
 
     /// <summary>The topic's partitions in the region's cluster; null if it has none, or does not answer.</summary>
-    private static async Task<PartitionResource[]?> PartitionsAsync(ControlClient client, ParseResult parsed, CancellationToken cancel)
+    private static async Task<PartitionResource[]?> PartitionsAsync(
+        ControlClient client, ParseResult parsed, string? region, CancellationToken cancel)
     {
         try
         {
-            var call = TopicCalls.Partitions(parsed.GetValue(Name)!, parsed.GetValue(Tenant));
+            var call = TopicCalls.Partitions(parsed.GetValue(Name)!, parsed.GetValue(Tenant), region);
             return (await client.SendAsync(call, cancel).ConfigureAwait(false)).Value.Partitions;
         }
         catch (CliException e)
@@ -292,14 +308,16 @@ internal static class TopicCommands
     private static Command Delete()
     {
         var yes = new Option<bool>("--yes") { Description = "Do not ask" };
-        return new Command("delete", "Removes a topic and its records in all regions") { Name, Tenant, yes }.Does(async (client, parsed, format, cancel) =>
+        var delete = new Command("delete", "Removes a topic and its records in all regions") { Name, Tenant, Region, yes };
+        return delete.Does(async (client, parsed, format, cancel) =>
         {
-            if (!parsed.GetValue(yes) && !IsSure(parsed.GetValue(Name)!, "delete", "it and its records in all regions"))
+            var where = parsed.GetValue(Region) is { } region ? $"{region} and in its mirrors" : "all regions";
+            if (!parsed.GetValue(yes) && !IsSure(parsed.GetValue(Name)!, "delete", $"it and its records in {where}"))
             {
                 return ExitCode.Error;
             }
 
-            var call = TopicCalls.Delete(parsed.GetValue(Name)!, parsed.GetValue(Tenant));
+            var call = TopicCalls.Delete(parsed.GetValue(Name)!, parsed.GetValue(Tenant), parsed.GetValue(Region));
             var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             if (format == Output.Json)
             {
@@ -372,7 +390,7 @@ internal static class TopicCommands
     /// <summary>
     /// Prints topics. There are columns for automatic failover and for rpo.max only if one of the topics has it: programs may expect the columns of the first release.
     /// </summary>
-    private static void PrintTable<T>(T value, JsonTypeInfo<T> type, IReadOnlyList<TopicResource> topics, string format)
+    private static void PrintTable<T>(ParseResult parsed, T value, JsonTypeInfo<T> type, IReadOnlyList<TopicResource> topics, string format)
     {
         string[] columns = ["TENANT", "NAME", "PARTITIONS", "HOME", "MIRRORS", "STATE"];
         var rows = topics.Select(static t => new[]
@@ -391,7 +409,15 @@ internal static class TopicCommands
             rows = rows.Zip(topics, static (row, t) => (string[])[.. row, t.Configs.GetValueOrDefault(RpoMax) ?? "-"]);
         }
 
-        Output.Print(value, type, format, columns, rows);
+        if (value is TopicList { Sizes: { } sizes })
+        {
+            var byName = rows.Zip(topics).ToLookup(static row => (row.Second.Tenant, row.Second.Name, row.Second.Home), row => row.First);
+            columns = [.. columns, "SIZE"];
+            rows = sizes.SelectMany(size => byName[(size.Tenant, size.Name, size.Region)]
+                .Select(row => (string[])[.. row, size.Bytes is { } bytes ? TrafficCommands.Bytes(bytes) : "?"]));
+        }
+
+        Output.Print(value, type, format, columns, rows, parsed.InvocationConfiguration.Output);
     }
 
     private static int Print(ParseResult parsed, TopicResource topic, int code, string format)
@@ -407,7 +433,7 @@ internal static class TopicCommands
 
     private static void Print(ParseResult parsed, TopicResource topic, string format)
     {
-        PrintTable(topic, ControlJson.Default.TopicResource, topic.RegionalTopics ?? [topic], format);
+        PrintTable(parsed, topic, ControlJson.Default.TopicResource, topic.RegionalTopics ?? [topic], format);
         foreach (var warning in topic.Warnings ?? [])
         {
             parsed.InvocationConfiguration.Error.WriteLine($"fed: {warning}");

@@ -25,6 +25,7 @@ internal static class Routes
         ["/console/tenant"] = typeof(TenantPage),
         ["/console/usage"] = typeof(UsagePage),
         ["/console/brokers"] = typeof(BrokersPage),
+        ["/console/broker"] = typeof(BrokerPage),
         ["/console/failover"] = typeof(FailoverPage),
         ["/console/losses"] = typeof(LossesPage),
         ["/console/drills"] = typeof(DrillsPage),

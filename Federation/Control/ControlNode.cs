@@ -65,6 +65,18 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     /// <summary>Lists the topics that are not federated.</summary>
     internal LocalTopics LocalTopics { get; } = new(ledger, options);
 
+    /// <summary>Finds the topic that a request names.</summary>
+    internal TopicFinder Finder => field ??= new(ledger, LocalTopics);
+
+    /// <summary>Changes the topics that are not federated.</summary>
+    internal LocalTopicAdmin LocalAdmin => field ??= new(this, ledger, options);
+
+    internal RecordDeletions RecordDeletions => field ??= new(this, options);
+
+    internal Clusters.AdminRegions Admin { get; } = new(ledger, options);
+
+    internal Groups.GroupMembers Members => field ??= new(Admin, options);
+
     /// <summary>Knows the topics without a mirror, also those of a lost region.</summary>
     internal Topics.Inventory.TopicInventory Inventory { get; } = new(ledger, options, new(ledger, options));
 

@@ -37,11 +37,11 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         await _regions.StartAsync();
         Func<Task>[] steps =
         [
-            MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveBundleAsync, MoveUnderLoadAsync, NoticeOtherWritersAsync,
-            FailOverAsync,
+            MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveBundleAsync, ManageTopicsOfClientsAsync, MoveUnderLoadAsync,
+            NoticeOtherWritersAsync, FailOverAsync,
         ];
         var failures = new List<string>();
-        steps = [.. TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..3], LoseNoAcknowledgedRecordAsync];
+        steps = [.. TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..4], LoseNoAcknowledgedRecordAsync];
         foreach (var step in steps.Where(static one => one.Method.Name == (Environment.GetEnvironmentVariable("STEP") ?? one.Method.Name)))
         {
             var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
@@ -95,6 +95,29 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         }
 
         return [.. records.OrderBy(static record => (record.Item1, record.Item2))];
+    }
+
+    /// <summary>Requests go to ap, so they also cross regions.</summary>
+    private async Task ManageTopicsOfClientsAsync()
+    {
+        async Task SeeAsync(string line, string text) =>
+            Assert.Contains(text, (await _regions.FedAsync("ap", line.Split(' '))).Replace('\t', ' '), StringComparison.Ordinal);
+        using var admin = Admin(_eu);
+        await admin.CreateTopicsAsync([new() { Name = "demo.own", NumPartitions = 1 }, new() { Name = "demo.spare", NumPartitions = 1 }]);
+        using var producer = Producer(_regions.Gateway("eu"));
+        await WriteAsync(producer, "own", 0, 10, "record");
+        await SeeAsync("topic alter own --partitions 2", "own 2 eu - local");
+        await SeeAsync("topic alter own --config retention.ms=1d -o json", "86400000");
+        await SeeAsync("topic settings own", "retention.ms topic 86400000");
+        await SeeAsync("topic describe own -o json", "inSync");
+        await SeeAsync($"cluster settings {admin.GetMetadata(Wait.Limit).Brokers[0].BrokerId} --region eu", "process.roles file");
+        await SeeAsync("topic delete spare --yes -o json", "deleted");
+        await SeeAsync("topic delete-records own --before-time 1d --yes", "own 0 none 0");
+        await SeeAsync("topic alter own --mirror us,ap", "own 2 eu us,ap ready");
+        await SeeAsync("topic delete-records own --partition 0 --before-offset 4 --yes", "own 0 0-3 4");
+        Assert.Equal((6, 6), (Read(_us.Bootstrap, "demo.own").Count, Read(_regions.Gateway("ap"), "own").Count));
+        await SeeAsync("topic delete-records own --all --yes", "own 0 4-9 10");
+        await SeeAsync("topic delete own --yes -o json", "deleted");
     }
 
     /// <summary>A job stays at the gateway of ap, while its bundle moves from Kafka to Kafka, to our broker, and back.</summary>

@@ -23,6 +23,7 @@ public sealed class TieredStorageTests
         await up.StartAsync();
         var (eu, us, bucket) = (History.Client(up.Gateway("eu")), History.Client(up.Gateway("us")), Path.Combine(up.DataFolder, "tiered_storage", "eu", "topics"));
         History mirrored = new("mirrored"), solo = new("solo", Partitions: 2), local = new("local");
+        await new History("untiered").WriteAsync(eu, 1);
         await up.FedAsync(["topic", "create", "mirrored", "--mirror", "us", .. OnlyRemote]);
         await mirrored.WriteAsync(eu, 2500);
         await Task.WhenAll(mirrored.UntilRemoteAsync(up.Gateway("eu"), () => up.Output), mirrored.UntilRemoteAsync(up.Gateway("us"), () => up.Output));
@@ -41,6 +42,11 @@ public sealed class TieredStorageTests
         await Task.WhenAll(solo.WriteAsync(eu, 100), local.WriteAsync(eu, 100));
         await Task.WhenAll(solo.UntilRemoteAsync(up.Gateway("eu"), () => up.Output), local.UntilRemoteAsync(up.Gateway("eu"), () => up.Output));
 
+        var inventory = Path.Combine(up.DataFolder, "unmirrored_topics.json");
+        await Wait.UntilAsync(
+            async () => File.Exists(inventory) && (await File.ReadAllTextAsync(inventory)).Contains("untiered", StringComparison.Ordinal),
+            () => up.Output);
+
         // The region loses its disk, and one of its objects a byte.
         Assert.Equal(0, await up.StopAsync());
         Directory.Delete(Path.Combine(up.DataFolder, "eu"), recursive: true);
@@ -51,6 +57,9 @@ public sealed class TieredStorageTests
         Assert.Equal(
             ["local restored 100", "solo restored 100", "solo restored 100"],
             report.Topics.SelectMany(static topic => topic.Partitions.Select(partition => $"{topic.Name} {topic.State} {partition.EndOffset}")));
+
+        var listed = JsonSerializer.Deserialize(await up.FedAsync("restore", "--list", "-o", "json"), RestoreJson.Default.RestoreReport)!;
+        Assert.Equal("untiered", Assert.Single(listed.Missing!).Name);
 
         // Nothing is in a cache, and the request does not ask to wait.
         Assert.Contains("\"0:0:aaa", await Http.GetStringAsync($"{up.Url("eu")}/kafka/topics/local/records?format=text"), StringComparison.Ordinal);
@@ -65,6 +74,10 @@ public sealed class TieredStorageTests
 
         await Task.WhenAll(((string[])["mirrored", "solo"]).Select(topic => Http.DeleteAsync($"{up.Url("eu")}/v1/topics/{topic}")));
         await Wait.UntilAsync(() => Task.FromResult(Directory.GetDirectories(bucket).Length == 1), () => $"the objects of deleted topics stay\n{up.Output}");
+        var objects = Directory.GetFiles(bucket, $"*{Path.GetExtension(damaged)}", SearchOption.AllDirectories);
+        Assert.NotEmpty(objects);
+        await up.FedAsync("topic", "delete-records", "local", "--all", "--yes");
+        await Wait.UntilAsync(() => Task.FromResult(!objects.Any(File.Exists)), () => $"the objects of deleted records stay\n{up.Output}");
     }
 
     [Fact(Explicit = true)]

@@ -29,7 +29,8 @@ internal static class Address
 
     public static string Tenant(string tenant, string? tab = null) => Of($"/console/tenant?tenant={tenant}&tab={tab}");
 
-    public static string Topic(string tenant, string topic, string? tab = null) => Of($"/console/topic?tenant={tenant}&topic={topic}&tab={tab}");
+    public static string Topic(string tenant, string topic, string? tab = null, string? region = null) =>
+        Of($"/console/topic?tenant={tenant}&topic={topic}&tab={tab}&region={region}");
 
     public static string Drill(string tenant, int number) => Of($"/console/drill?tenant={tenant}&number={number}");
 

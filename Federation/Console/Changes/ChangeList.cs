@@ -11,6 +11,7 @@ internal static class ChangeList
         ["/console/topics/create"] = TopicChanges.CreateAsync,
         ["/console/topics/alter"] = TopicChanges.AlterAsync,
         ["/console/topics/delete"] = TopicChanges.DeleteAsync,
+        ["/console/topics/delete-records"] = DeleteRecordsChange.DescribeAsync,
         ["/console/topics/produce"] = ProduceChange.DescribeAsync,
         ["/console/topics/move"] = HomeChanges.MoveAsync,
         ["/console/groups/reset"] = Plain(GroupChanges.Reset),

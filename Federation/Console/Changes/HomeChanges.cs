@@ -13,12 +13,17 @@ internal static class HomeChanges
     public static async Task<Change> MoveAsync(Visit visit, Form form)
     {
         var topic = await TopicChanges.FindAsync(visit);
-        var (to, waits) = (NewHome(form, topic.Mirrors), AcceptsWait(form));
+        var from = TopicChanges.RegionOf(topic);
+        var to = from is null ? NewHome(form, topic.Mirrors) : form.Choice(
+            "to", "New home", (await visit.RegionsAsync()).Except([from]).Select(static one => (one, one)), "It gets a mirror first.");
+        var waits = AcceptsWait(form);
         return new($"Move the home of {topic.Name}", $"Its home is {topic.Home} now. Producers wait for a moment, and no record is lost.", "Move home", Address.Topic(topic.Tenant, topic.Name))
         {
-            Command = new FedCommand("topic move", topic.Name).With("--tenant", topic.Tenant).With("--to", to).WithFlag("--accept-wait", waits),
+            Command = new FedCommand("topic move", topic.Name).With("--tenant", topic.Tenant).With("--region", from).With("--to", to)
+                .WithFlag("--accept-wait", waits),
             Confirmation = topic.Name,
-            Run = () => SendAsync(visit, new() { Tenant = topic.Tenant, Topics = [topic.Name], To = to, AcceptWait = waits ? true : null }),
+            Run = () => SendAsync(
+                visit, new() { Tenant = topic.Tenant, Topics = [topic.Name], From = from, To = to, AcceptWait = waits ? true : null }),
         };
     }
 

@@ -4,7 +4,7 @@ using Protocol.Contracts.Control;
 
 namespace Federation.WebConsole.Changes;
 
-/// <summary>Creates, alters and deletes federated topics.</summary>
+/// <summary>Creates, alters and deletes topics.</summary>
 internal static class TopicChanges
 {
     public static async Task<Change> CreateAsync(Visit visit, Form form)
@@ -35,14 +35,15 @@ internal static class TopicChanges
         var settings = form.Settings("settings", "Settings", "One name=value on each line. The value default removes a setting. Other settings stay.", "retention.ms=30d");
         var partitions = form.Number("partitions", "Partitions", $"It has {topic.Partitions} now. With more partitions, keys go to other ones than before.");
         var mirrors = form.Checks("mirror", "Add mirrors", (await visit.RegionsAsync()).Except([topic.Home, .. topic.Mirrors]));
-        return new($"Change {topic.Name}", "Leave empty what stays as it is.", "Change topic", Address.Topic(topic.Tenant, topic.Name, "settings"))
+        return new($"Change {topic.Name}", "Leave empty what stays as it is.", "Change topic", AddressOf(topic, "settings"))
         {
             Command = new FedCommand("topic alter", topic.Name).With("--tenant", topic.Tenant).With("--partitions", partitions).With("--mirror", string.Join(',', mirrors))
+                .With("--region", RegionOf(topic))
                 .WithEach("--config", WordsOf(settings.Where(static setting => setting.Value != AlterTopicBody.DefaultValue)))
                 .WithEach("--delete-config", settings.Keys.Where(name => settings[name] == AlterTopicBody.DefaultValue)),
             Run = async () => OutcomeOf(
                 await visit.Api.SendAsync(TopicCalls.Alter(
-                    topic.Name, topic.Tenant, new() { Configs = settings, Partitions = partitions, Mirrors = mirrors })),
+                    topic.Name, topic.Tenant, new() { Configs = settings, Partitions = partitions, Mirrors = mirrors }, RegionOf(topic))),
                 $"Topic {topic.Name} is changed"),
         };
     }
@@ -51,9 +52,10 @@ internal static class TopicChanges
     {
         var topic = await FindAsync(visit);
         var regions = string.Join(", ", topic.Mirrors.Prepend(topic.Home));
-        return new($"Delete {topic.Name}", $"This deletes the topic with all its records in {regions}. It cannot be undone.", "Delete topic", Address.Topic(topic.Tenant, topic.Name))
+        var description = $"This deletes the topic with all its records in {regions}. It cannot be undone.";
+        return new($"Delete {topic.Name}", description, "Delete topic", AddressOf(topic))
         {
-            Command = new FedCommand("topic delete", topic.Name).With("--tenant", topic.Tenant),
+            Command = new FedCommand("topic delete", topic.Name).With("--tenant", topic.Tenant).With("--region", RegionOf(topic)),
             Confirmation = topic.Name,
             Preview = async () =>
             {
@@ -65,14 +67,25 @@ internal static class TopicChanges
                 };
             },
             Run = async () => OutcomeOf(
-                await visit.Api.SendAsync(TopicCalls.Delete(topic.Name, topic.Tenant)), $"Topic {topic.Name} is deleted")
+                await visit.Api.SendAsync(TopicCalls.Delete(topic.Name, topic.Tenant, RegionOf(topic))), $"Topic {topic.Name} is deleted")
                 with { Next = ("Show the topics", "/console/topics") },
         };
     }
 
     /// <summary>The topic of the address, with the name that the address has. The API describes an active-active topic by one of its regional topics.</summary>
-    public static async Task<TopicResource> FindAsync(Visit visit) =>
-        await visit.Api.GetAsync(TopicCalls.Describe(visit.Need("topic"), visit.Need("tenant"))) with { Name = visit.Need("topic") };
+    public static async Task<TopicResource> FindAsync(Visit visit, string? region = null) =>
+        await visit.Api.GetAsync(TopicCalls.Describe(visit.Need("topic"), visit.Need("tenant"), region ?? visit["region"]))
+            with { Name = visit.Need("topic") };
+
+    /// <summary>The region of a client's topic, because another one may have a topic with its name; null for a federated topic.</summary>
+    public static string? RegionOf(TopicResource topic) => topic.State == "local" ? topic.Home : null;
+
+    public static string AddressOf(TopicResource topic, string? tab = null) =>
+        Address.Topic(topic.Tenant, topic.Name, tab, RegionOf(topic));
+
+    /// <summary>The address of one of the topic's forms.</summary>
+    public static string FormOf(TopicResource topic, string form) =>
+        Address.Of($"/console/topics/{form}?tenant={topic.Tenant}&topic={topic.Name}&region={RegionOf(topic)}");
 
     public static IEnumerable<string> WordsOf(IEnumerable<KeyValuePair<string, string>> pairs) => pairs.Select(static pair => $"{pair.Key}={pair.Value}");
 

@@ -13,6 +13,7 @@ internal static class AuditWords
         ("POST", "dead-letters/*/replay", "Replay dead letters"),
         ("POST", "topics", "Create a topic"),
         ("PATCH", "topics/*", "Change a topic"),
+        ("POST", "topics/*/delete-records", "Delete records"),
         ("DELETE", "topics/*", "Delete a topic"),
         ("DELETE", "topics/*/mirrors/*", "Remove a mirror"),
         ("POST", "mirrors/limits", "Limit a link"),

@@ -50,6 +50,9 @@ internal static class Show
     public static string WithZone(string text) =>
         $"{text.Replace("UTC", "", StringComparison.Ordinal).Trim()}Z" is var zoned && Kernel.Moments.TryParse(zoned, DateTimeOffset.UnixEpoch, out _, out _) ? zoned : text;
 
+    /// <summary>Whether a topic is the commit log of a bundle, which pages do not count among the topics.</summary>
+    public static bool IsCommitLog(string topic) => topic.StartsWith("__bundle_commits.", StringComparison.Ordinal);
+
     /// <summary>A client's library. The region's own HTTP and gRPC services are Kafka clients for their callers.</summary>
     public static string Library(string software, string version) => software switch
     {

@@ -28,9 +28,6 @@ internal sealed record ReadPage(ReadRecord[] Records, string Cursor, bool Done);
 /// <summary>The first offset of a partition in this region, and the one after its last.</summary>
 internal sealed record PartitionOffsets(long BeginningOffset, long EndOffset);
 
-/// <summary>A topic with all its settings.</summary>
-internal sealed record KafkaTopic(Dictionary<string, string?> Configs);
-
 /// <summary>Answer of `GET /kafka/v3/clusters`.</summary>
 internal sealed record KafkaClusters(KafkaCluster[] Data);
 

@@ -39,11 +39,19 @@ internal static class ClusterEndpoints
         app.MapMethods("/v1/cluster", Reads.Methods, (string? cluster, string? topic, string? tenant, CancellationToken cancel) =>
             OnAsync(cluster, topic, tenant, chosen => DescribeAsync(chosen, cancel)))
             .Produces<ClusterResource>().For(Scope.Federation);
-        app.MapMethods("/v1/topics/{name}/partitions", Reads.Methods, (string name, string? tenant, CancellationToken cancel) => OnAsync(null, name, tenant, async chosen =>
-            await chosen.PartitionsAsync(NameOf(options, name, tenant)!, cancel).ConfigureAwait(false) is { } partitions
-                ? Results.Json(partitions, ClusterJson.Default.PartitionList)
-                : Problems.Result(StatusCodes.Status404NotFound, $"tenant {tenant ?? DevelopmentTenant} has no topic {name} in {options.Region}")))
-            .Produces<PartitionList>().For(Scope.Tenant);
+        app.MapMethods("/v1/topics/{name}/partitions", Reads.Methods, async (
+            string name, string? tenant, string? region, CancellationToken cancel) =>
+        {
+            var (control, whose) = (options.Control, tenant ?? DevelopmentTenant);
+            var place = new RegionId(Parameters.RegionOf(region, control.Tenants.Ledger.Image) ?? options.Region.Name);
+            var call = new AdminCall.ReadPartitions(QualifiedName.Of(whose, control.ActiveActive.NameIn(place, whose, name)));
+            IResult Show(PartitionList? list) => list is not null ? Results.Json(list, ClusterJson.Default.PartitionList)
+                : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no topic {name} in {place}");
+            return place != options.Region
+                ? Show((await control.Admin.AskAsync(place, whose, call, cancel).ConfigureAwait(false)).Partitions)
+                : await OnAsync(null, name, tenant, async own => Show(await own.PartitionsAsync(call.Topic, cancel).ConfigureAwait(false)))
+                    .ConfigureAwait(false);
+        }).Produces<PartitionList>().For(Scope.Tenant);
         app.MapPost("/v1/cluster/moves", (MoveReplicasBody body, string? cluster, int? atMost, CancellationToken cancel) => OnAsync(cluster, body.Topic, body.Tenant, async chosen =>
             Answer(await new ReplicaMover(chosen).MoveAsync(body, NameOf(options, body.Topic, body.Tenant), cancel, atMost).ConfigureAwait(false))))
             .Produces<ReplicaMoveList>().For(Scope.Federation);

@@ -10,6 +10,8 @@ internal static class ClusterQuestions
     public static async Task<MeasureAnswer> AnswerAsync(LocalClusters clusters, MeasureCall.OfClusters question, CancellationToken cancel) => question switch
     {
         MeasureCall.CheckCluster check => new() { Clusters = [await CheckAsync(clusters, check, cancel).ConfigureAwait(false)] },
+        MeasureCall.Administer(var name, var call) =>
+            new() { Admin = await new AdminSteps(clusters.Named(name)).RunAsync(call, cancel).ConfigureAwait(false) },
         MeasureCall.ReadTenant(var tenant) =>
             new() { Tenant = await Clients.TenantQuestions.ReadAsync(clusters.Of(new(tenant)), tenant, cancel).ConfigureAwait(false) },
         MeasureCall.ReadContents { Cluster: var cluster } read => new()

@@ -156,6 +156,8 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
                     member.MemberId, InstanceId: null, member.ClientId, GroupType.Share, Assigned: null)
                 {
                     Subscribed = member.SubscribedTopicNames, Host = member.ClientHost,
+                    Shared = [.. member.Assignment.TopicPartitions.SelectMany(
+                        static topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))],
                 }))),
         ];
     }

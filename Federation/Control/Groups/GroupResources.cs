@@ -43,6 +43,29 @@ internal static class GroupResources
         };
     }
 
+    /// <summary>Gives each region its status. One that only has copies of the offsets takes a healthy group for stopped.</summary>
+    public static GroupResource WithStatus(GroupResource group)
+    {
+        const string Standby = "standby";
+        var isActive = group.Regions.Any(static place => place.Members > 0);
+        static LagResource? Waiting(LagResource? lag) => lag is null ? null : lag with { Status = Standby };
+        static GroupPosition[] AllWaiting(GroupPosition[] positions) => [.. positions.Select(at => at with { Lag = Waiting(at.Lag) })];
+        GroupInRegion Judge(GroupInRegion place) => place.Details switch
+        {
+            null => place,
+            var details when place.Members > 0 || !isActive => place with { Details = details with { Status = details.Lag?.Status } },
+            var details => place with
+            {
+                Positions = AllWaiting(place.Positions),
+                Details = details with
+                {
+                    Status = Standby, Lag = Waiting(details.Lag), Uncommitted = details.Uncommitted is { } some ? AllWaiting(some) : null,
+                },
+            },
+        };
+        return group with { Regions = [.. group.Regions.Select(Judge)] };
+    }
+
     /// <summary>The group as clients before version 0.3.0 know it. They refuse further members.</summary>
     public static GroupResource WithoutLag(GroupResource group) => group with
     {

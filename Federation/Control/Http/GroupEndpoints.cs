@@ -25,8 +25,9 @@ internal static class GroupEndpoints
             return new(records, seconds);
         }
 
+        GroupResource WithLag(GroupResource group) => GroupResources.WithStatus(group) with { Limits = LimitsOf(group.Tenant, group.Name) };
         IResult Show(GroupList list, bool? lag) => Results.Json(
-            list with { Groups = [.. list.Groups.Select(group => lag == true ? group with { Limits = LimitsOf(group.Tenant, group.Name) } : GroupResources.WithoutLag(group))] },
+            list with { Groups = [.. list.Groups.Select(group => lag == true ? WithLag(group) : GroupResources.WithoutLag(group))] },
             GroupJson.Default.GroupList);
 
         app.MapMethods("/v1/groups", Reads.Methods, async (
@@ -43,10 +44,16 @@ internal static class GroupEndpoints
                 static group => QualifiedName.Of(group.Tenant, group.Name));
             return Show(new(items, index.Troubles(name => caller.Lists(name, tenant))) { Page = page, AgeMs = page is null ? null : (long)age.TotalMilliseconds }, lag);
         }).Produces<GroupList>().For(Scope.Filtered);
-        app.MapMethods("/v1/groups/{name}", Reads.Methods, async (HttpContext http, string? tenant, bool? lag, CancellationToken cancel) =>
+        app.MapMethods("/v1/groups/{name}", Reads.Methods, async (
+            HttpContext http, string? tenant, bool? lag, bool? members, CancellationToken cancel) =>
         {
             var whose = tenant ?? TenantId.Development.Name;
             var found = await groups.ListAsync(whose, NameOf(http), cancel).ConfigureAwait(false);
+            if (members == true && found.Groups.Length > 0)
+            {
+                found = await control.Members.AddToAsync(found, cancel).ConfigureAwait(false);
+            }
+
             return found.Groups.Length > 0 ? Show(found, lag)
                 : found.Troubles.Length > 0 ? Problems.Result(StatusCodes.Status503ServiceUnavailable, string.Join("; ", found.Troubles))
                 : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no consumer group {NameOf(http)} in any region");

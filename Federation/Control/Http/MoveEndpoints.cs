@@ -48,9 +48,9 @@ internal static class MoveEndpoints
             MoveAsync(control, caller, Allowed(control, caller, body), evidence, staying, cancel))
             .ProducesChange<MoveList>().For(Scope.Filtered);
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
-            CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
+            CancelAsync(control, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
         app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
-            CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>().For(Scope.Tenant);
+            CloseLossAsync(control, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>().For(Scope.Tenant);
         app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) =>
             SettleAsync(control, caller, tenant, fork, discard: false, checksWayBack: false, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
@@ -107,6 +107,7 @@ internal static class MoveEndpoints
     private static async Task<IResult> MoveAsync(
         ControlNode control, Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel)
     {
+        await LocalTopicMoves.MirrorAsync(control, body, cancel).ConfigureAwait(false);
         var finding = staying == true ? StayingTopics.FindAsync(control, body, cancel) : Task.FromResult(new StayingTopics([], []));
         var (error, message, results) = await control.Moves.MoveAsync(body, cancel).ConfigureAwait(false);
         var left = await finding.ConfigureAwait(false);
@@ -128,16 +129,21 @@ internal static class MoveEndpoints
                 statusCode: Array.TrueForAll(results, r => r.State is "done") ? StatusCodes.Status200OK : StatusCodes.Status202Accepted);
     }
 
-    private static async Task<IResult> CancelAsync(HomeMoves moves, string tenant, string topic, CancellationToken cancel)
+    private static async Task<IResult> CancelAsync(ControlNode control, string tenant, string topic, CancellationToken cancel)
     {
+        await control.Finder.CheckFederatedAsync(tenant, topic, "move", cancel).ConfigureAwait(false);
+        var moves = control.Moves;
         var reply = await moves.CancelAsync(tenant, topic, cancel).ConfigureAwait(false);
         return reply.Error == Core.Homes.FederationError.None
             ? Results.Json(ListOf([.. moves.List(tenant).Where(m => m.Topic == topic)], evidence: null), MoveJson.Default.MoveList)
             : Problems.Result(reply.Error, reply.Message);
     }
 
-    private static async Task<IResult> CloseLossAsync(HomeMoves moves, string tenant, string topic, string region, CancellationToken cancel)
+    private static async Task<IResult> CloseLossAsync(
+        ControlNode control, string tenant, string topic, string region, CancellationToken cancel)
     {
+        await control.Finder.CheckFederatedAsync(tenant, topic, "loss report", cancel).ConfigureAwait(false);
+        var moves = control.Moves;
         var reply = await moves.CloseLossAsync(tenant, topic, region, cancel).ConfigureAwait(false);
         return reply.Error == Core.Homes.FederationError.None
             ? Results.Json(new MoveList([.. moves.List(tenant).Where(m => m.Topic == topic)]), MoveJson.Default.MoveList)

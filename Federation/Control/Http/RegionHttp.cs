@@ -101,6 +101,7 @@ public sealed class RegionHttp : IAsyncDisposable
         Restoring.RestoreEndpoint.Map(app, options);
         Quorum.QuorumEndpoint.Map(app, options.Quorum);
         Clusters.ClusterEndpoints.Map(app, options);
+        Clusters.SettingEndpoints.Map(app, options);
         Clusters.MembershipEndpoints.Map(app, options);
         TenantMoves.TenantMoveEndpoints.Map(app, options);
         try

@@ -1,4 +1,5 @@
 using Federation.Control.Access;
+using Federation.Control.Groups;
 using Federation.Control.Topics;
 using Federation.Core.Homes;
 using Kernel;
@@ -9,7 +10,7 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Control.Http;
 
-/// <summary>`/v1/topics`: federated topics, their homes and mirrors.</summary>
+/// <summary>`/v1/topics`: topics, their homes and mirrors.</summary>
 internal static class TopicEndpoints
 {
     private static readonly string DevelopmentTenant = TenantId.Development.Name;
@@ -17,22 +18,39 @@ internal static class TopicEndpoints
     public static void Map(WebApplication app, RegionHttpOptions options)
     {
         TopicListEndpoint.Map(app, options.Control);
-        app.MapMethods("/v1/topics/{name}", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
+        app.MapMethods("/v1/topics/{name}", Reads.Methods, async (string name, string? tenant, string? region, CancellationToken cancel) =>
         {
             var whose = tenant ?? DevelopmentTenant;
             var control = options.Control;
+            if ((await control.Finder.FindAsync(whose, name, region, isChange: false, cancel).ConfigureAwait(false)).Local is { } local)
+            {
+                var described = await control.LocalAdmin.DescribeAsync(local, cancel).ConfigureAwait(false);
+                return Results.Json(described, ControlJson.Default.TopicResource);
+            }
+
             var topic = await control.ActiveActive.DescribeAsync(whose, name, control.ActiveActive.NameIn(options.Region, whose, name), cancel).ConfigureAwait(false)
                 ?? await control.TopicAsync(whose, name, cancel).ConfigureAwait(false);
             return topic is not null
                 ? Results.Json(await control.CurrentSettings.AddToAsync(topic, cancel).ConfigureAwait(false), ControlJson.Default.TopicResource)
-                : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no federated topic {name}");
+                : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no topic {name}");
         }).Produces<TopicResource>().For(Scope.Tenant);
         app.MapPost("/v1/topics", (Caller caller, CreateTopicBody body, CancellationToken cancel) => CreateAsync(options, caller, body, cancel))
             .ProducesChange<TopicResource>(isCreated: true).For(Scope.Filtered);
-        app.MapPatch("/v1/topics/{name}", (Caller caller, string name, string? tenant, AlterTopicBody body, CancellationToken cancel) =>
-            AlterAsync(options, caller, tenant ?? DevelopmentTenant, name, body, cancel)).ProducesChange<TopicResource>().For(Scope.Tenant);
-        app.MapDelete("/v1/topics/{name}", (Caller caller, string name, string? tenant, CancellationToken cancel) =>
-            DeleteAsync(options, caller, tenant ?? DevelopmentTenant, name, cancel)).ProducesChange<TopicResource>().For(Scope.Tenant);
+        app.MapPatch("/v1/topics/{name}", (
+            Caller caller, string name, string? tenant, string? region, AlterTopicBody body, CancellationToken cancel) =>
+            AlterAsync(options, caller, tenant ?? DevelopmentTenant, name, region, body, cancel))
+            .ProducesChange<TopicResource>().For(Scope.Tenant);
+        app.MapDelete("/v1/topics/{name}", (Caller caller, string name, string? tenant, string? region, CancellationToken cancel) =>
+            DeleteAsync(options, caller, tenant ?? DevelopmentTenant, name, region, cancel))
+            .ProducesChange<TopicResource>().For(Scope.Tenant);
+        app.MapPost("/v1/topics/{name}/delete-records", async (
+            string name, string? tenant, string? region, DeleteRecordsBody body, CancellationToken cancel) =>
+        {
+            var deletion = await options.Control.RecordDeletions.RunAsync(tenant ?? DevelopmentTenant, name, region, body, cancel)
+                .ConfigureAwait(false);
+            var status = deletion.Unfinished is [] ? StatusCodes.Status200OK : StatusCodes.Status202Accepted;
+            return Results.Json(deletion, ControlJson.Default.RecordDeletion, statusCode: status);
+        }).ProducesChange<RecordDeletion>().For(Scope.Tenant);
     }
 
     private static async Task<IResult> CreateAsync(RegionHttpOptions options, Caller caller, CreateTopicBody body, CancellationToken cancel)
@@ -135,7 +153,9 @@ internal static class TopicEndpoints
             : altered;
     }
 
-    private static async Task<IResult> AlterAsync(RegionHttpOptions options, Caller caller, string tenant, string name, AlterTopicBody body, CancellationToken cancel)
+    private static async Task<IResult> AlterAsync(
+        RegionHttpOptions options, Caller caller, string tenant, string name, string? region, AlterTopicBody body,
+        CancellationToken cancel)
     {
         if (!TryReadFailover(body.Failover, out var failover))
         {
@@ -152,6 +172,17 @@ internal static class TopicEndpoints
         var rules = new SelfService(options.Control, caller, tenant);
         rules.CheckChange(name, newRegions);
         settings = rules.WithinPolicies(name, settings, isNew: false);
+        if (newRegions is [] && settings.Values.Count == 0 && body is { Failover: null, Partitions: null })
+        {
+            throw RefusedException.Invalid("nothing to alter: set `configs`, `partitions`, `failover`, `mirrors` or `activeActive`");
+        }
+
+        if ((await options.Control.Finder.FindAsync(tenant, name, region, isChange: true, cancel).ConfigureAwait(false)).Local is { } local)
+        {
+            var altered = await AlterLocalAsync(options, local, body, failover, settings, cancel).ConfigureAwait(false);
+            return await AlteredAsync(altered).ConfigureAwait(false);
+        }
+
         await rules.CheckQuotasAsync(name, body.Partitions, body.ActiveActive ?? [], cancel).ConfigureAwait(false);
 
         // Settings are changed last, because rpo.max may need the new mirrors. An invalid one must not leave the other changes behind.
@@ -189,11 +220,58 @@ internal static class TopicEndpoints
         }
 
         var differing = body.ActiveActive is { Length: > 0 } ? ActiveActiveTopic.WhyUnequal(ActiveActiveTopic.TopicsOf(options.Control.Tenants.Ledger.Image, tenant, name)) : null;
-        return outcome is null
-            ? Problems.Result(StatusCodes.Status400BadRequest, "nothing to alter: set `configs`, `partitions`, `failover`, `mirrors` or `activeActive`")
-            : Answer(
-                await options.Control.Stores.WarnAsync(WithWarnings(outcome, [.. new[] { needless, differing }.OfType<string>()]), tenant, name, cancel).ConfigureAwait(false),
-                StatusCodes.Status200OK);
+        return await AlteredAsync(outcome!, needless, differing).ConfigureAwait(false);
+
+        async Task<IResult> AlteredAsync(ControlOutcome result, params string?[] warnings)
+        {
+            result = WithWarnings(result, [.. warnings.OfType<string>()]);
+            result = await options.Control.Stores.WarnAsync(result, tenant, name, cancel).ConfigureAwait(false);
+            return Answer(result, StatusCodes.Status200OK);
+        }
+    }
+
+    /// <summary>Adopts a client's topic only if the change needs the ledger.</summary>
+    private static async Task<ControlOutcome> AlterLocalAsync(
+        RegionHttpOptions options, FederatedTopic topic, AlterTopicBody body, FailoverMode failover, SettingChanges settings,
+        CancellationToken cancel)
+    {
+        var control = options.Control;
+        string[] mirrors = [.. (body.Mirrors ?? []).Select(static region => region ?? "").Except([topic.Home.Name])];
+        if (body.ActiveActive is [_, ..])
+        {
+            throw RefusedException.Invalid($"{topic.Name} is not an active-active topic; `fed topic create --active-active` creates one");
+        }
+
+        if (mirrors is [] && settings.Values.Count == 0 && body is { Failover: null, Partitions: null })
+        {
+            throw RefusedException.Invalid($"{topic.Home} is the home: it needs no mirror");
+        }
+
+        if (failover == FailoverMode.Auto && control.Failover.WhyNotAutomatic() is { } why)
+        {
+            throw RefusedException.Invalid(why);
+        }
+
+        if (body.Partitions is { } wanted)
+        {
+            await control.LocalAdmin.CheckPartitionsAsync(topic, wanted, cancel).ConfigureAwait(false);
+        }
+
+        if (mirrors is [] && failover == FailoverMode.Manual)
+        {
+            return await control.LocalAdmin.AlterAsync(topic, settings, body.Partitions, cancel).ConfigureAwait(false);
+        }
+
+        var command = LocalTopicAdmin.AdoptionOf(topic, mirrors) with { Failover = failover };
+        var adopted = await AdoptAsync(options, command, settings, isDryRun: false, cancel).ConfigureAwait(false);
+        if (adopted.Topic is null || body.Partitions is not { } partitions)
+        {
+            return adopted;
+        }
+
+        var grown = await control.AddPartitionsAsync(command.Tenant, topic.Name, partitions, cancel).ConfigureAwait(false);
+        return grown is { IsComplete: true, Topic: not null } ? adopted with { Topic = adopted.Topic with { Partitions = partitions } }
+            : grown with { Message = $"topic {topic.Name} has its mirrors, but no new partitions: {grown.Message}" };
     }
 
     private static ControlOutcome WithWarnings(ControlOutcome outcome, string[] warnings) =>
@@ -211,9 +289,15 @@ internal static class TopicEndpoints
 
     internal static IResult WrongFailover(string? text) => Problems.Result(StatusCodes.Status400BadRequest, $"`failover` is manual or auto, not '{text}'");
 
-    private static async Task<IResult> DeleteAsync(RegionHttpOptions options, Caller caller, string tenant, string name, CancellationToken cancel)
+    private static async Task<IResult> DeleteAsync(
+        RegionHttpOptions options, Caller caller, string tenant, string name, string? region, CancellationToken cancel)
     {
         new SelfService(options.Control, caller, tenant).CheckChange(name);
+        if ((await options.Control.Finder.FindAsync(tenant, name, region, isChange: true, cancel).ConfigureAwait(false)).Local is { } local)
+        {
+            return Answer(await options.Control.LocalAdmin.DeleteAsync(local, cancel).ConfigureAwait(false), StatusCodes.Status200OK);
+        }
+
         return Answer(
             await options.Control.ActiveActive.DeleteAsync(tenant, name, cancel).ConfigureAwait(false)
             ?? await options.Control.DeleteTopicAsync(tenant, name, cancel).ConfigureAwait(false), StatusCodes.Status200OK);

@@ -1,5 +1,6 @@
 using Federation.Control.Access;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -11,22 +12,30 @@ namespace Federation.Control.Http;
 internal static class TopicListEndpoint
 {
     public static void Map(WebApplication app, ControlNode control) => app.MapMethods("/v1/topics", Reads.Methods, async (
-        Caller caller, int? limit, int? offset, string? search, string? tenant, string? region, bool? local, bool? groups, bool? schemaLogs, CancellationToken cancel) =>
+        Caller caller, int? limit, int? offset, string? search, string? tenant, string? region, bool? local, bool? groups,
+        bool? schemaLogs, bool? commitLogs, string? sort, CancellationToken cancel) =>
     {
         region = Parameters.RegionOf(region, control.Tenants.Ledger.Image);
+        var isBySize = Parameters.OneOf(nameof(sort), sort, "name", "size") == "size";
         var reading = groups == true ? control.Groups.Recent.GetAsync(cancel) : null;
         var others = local != true ? new([])
             : limit is null ? await control.LocalTopics.ListAsync(tenant, cancel).ConfigureAwait(false)
             : (await control.LocalTopics.Recent.GetAsync(cancel).ConfigureAwait(false)).Value;
-        var (rows, page) = new ListQuery(limit, offset, search).Take(
-            RowsOf(control.Tenants.Ledger.Image, others.Local ?? []).Where(row => caller.Lists(row.Tenant, tenant) && row.Region == (region ?? row.Region))
-                .Where(row => schemaLogs != false || row.Name != FederatedTopic.SchemaLogName)
-                .OrderBy(static row => row.ClusterName, StringComparer.Ordinal),
-            static row => row.ClusterName);
+
+        // Scripts may expect the commit logs of bundles in the plain list.
+        var hasLogs = commitLogs ?? (local is null && limit is null);
+        var all = RowsOf(control.Tenants.Ledger.Image, others.Local ?? [])
+            .Where(row => caller.Lists(row.Tenant, tenant) && row.Region == (region ?? row.Region))
+            .Where(row => schemaLogs != false || row.Name != FederatedTopic.SchemaLogName)
+            .Where(row => hasLogs || !TenantNames.IsInternalTopic(row.Name))
+            .OrderBy(static row => row.ClusterName, StringComparer.Ordinal).ToList();
+        var (sorted, unmeasured) = isBySize ? await BySizeAsync(control, caller, all, cancel).ConfigureAwait(false) : (all, []);
+        var (rows, page) = new ListQuery(limit, offset, search).Take(sorted, static row => row.ClusterName);
         var list = new TopicList(await control.DescribeAsync([.. rows.Select(static row => row.Federated).OfType<FederatedTopic>()], cancel).ConfigureAwait(false))
         {
             Local = local == true ? [.. rows.Select(static row => row.Local).OfType<LocalTopicResource>()] : null,
-            Unreachable = others.Unreachable,
+            Unreachable = unmeasured is [] ? others.Unreachable : [.. (others.Unreachable ?? []).UnionBy(unmeasured, one => one.Region)],
+            Sizes = isBySize ? [.. rows.Select(static row => new TopicSize(row.Tenant, row.Name, row.Region, row.Bytes))] : null,
             Page = page,
         };
         if (reading is not null)
@@ -38,6 +47,22 @@ internal static class TopicListEndpoint
         return Results.Json(list, ControlJson.Default.TopicList);
     }).Produces<TopicList>().For(Scope.Filtered);
 
+    /// <summary>The largest first. A federated topic has the size of its largest replica.</summary>
+    private static async Task<(List<Row>, UnreachableRegion[])> BySizeAsync(
+        ControlNode control, Caller caller, List<Row> rows, CancellationToken cancel)
+    {
+        var regions = await control.Traffic.ReadAsync(new(caller.Operator.Tenants), rows.Select(static row => row.ClusterName), cancel)
+            .ConfigureAwait(false);
+        var sizes = regions.Answers.SelectMany(static one => one.Answer.Topics.Select(topic => (one.Region, Topic: topic)))
+            .ToLookup(static one => (one.Topic.Tenant, one.Topic.Name));
+        long? SizeOf(Row row) => sizes[(row.Tenant, row.Name)]
+            .Where(one => row.Federated?.IsIn(new(one.Region)) ?? one.Region == row.Region)
+            .Max(static one => one.Topic.RemoteBytes > one.Topic.SizeBytes ? one.Topic.RemoteBytes : one.Topic.SizeBytes);
+        return (
+            [.. rows.Select(row => row with { Bytes = SizeOf(row) }).OrderByDescending(static row => row.Bytes)],
+            [.. regions.Unknown.Select(static one => new UnreachableRegion(one.Region, one.Reason))]);
+    }
+
     /// <summary>A local topic may have been adopted since it was listed.</summary>
     private static IEnumerable<Row> RowsOf(FederationImage image, LocalTopicResource[] local) =>
     [
@@ -47,5 +72,9 @@ internal static class TopicListEndpoint
     ];
 
     /// <param name="Region">The home of a federated topic, or the region that has a local one.</param>
-    private sealed record Row(string ClusterName, string Tenant, string Name, string Region, FederatedTopic? Federated, LocalTopicResource? Local);
+    private sealed record Row(
+        string ClusterName, string Tenant, string Name, string Region, FederatedTopic? Federated, LocalTopicResource? Local)
+    {
+        public long? Bytes { get; init; }
+    }
 }

@@ -44,6 +44,7 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(PlanTakeOver), "planTakeOver")]
 [JsonDerivedType(typeof(ReadSettings), "readSettings")]
 [JsonDerivedType(typeof(ReadInventory), "readInventory")]
+[JsonDerivedType(typeof(Administer), "administer")]
 public abstract record MeasureCall
 {
     private MeasureCall()
@@ -103,6 +104,9 @@ public abstract record MeasureCall
     /// <summary>Returns <see cref="MeasureAnswer.Tenant"/> instead.</summary>
     public sealed record ReadTenant(string Tenant) : OfClusters;
 
+    /// <summary>Returns <see cref="MeasureAnswer.Admin"/> instead.</summary>
+    internal sealed record Administer(string Cluster, AdminCall Call) : OfClusters;
+
     /// <summary>Checks a cluster that is to be added. Its credentials are encrypted, as in the ledger.</summary>
     public sealed record CheckCluster(FederatedCluster Cluster) : OfClusters;
 
@@ -150,6 +154,9 @@ public sealed record MeasureAnswer
 {
     /// <summary>Why the answer is incomplete; null if it is complete.</summary>
     public string? Problem { get; init; }
+
+    [JsonInclude]
+    internal AdminAnswer? Admin { get; init; }
 
     public RegionTraffic? Region { get; init; }
 

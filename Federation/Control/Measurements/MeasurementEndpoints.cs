@@ -29,7 +29,8 @@ internal static class MeasurementEndpoints
         app.MapMethods("/v1/traffic/tenants", Reads.Methods, async (Caller caller, string? tenant, CancellationToken cancel) =>
             Results.Json(await traffic.TenantsAsync(Existing(caller, tenant), cancel).ConfigureAwait(false), json.TenantTrafficList))
             .Produces<TenantTrafficList>().For(Scope.Filtered);
-        app.MapMethods("/v1/traffic/topics", Reads.Methods, async (Caller caller, string? tenant, string[]? topic, int? limit, CancellationToken cancel) =>
+        app.MapMethods("/v1/traffic/topics", Reads.Methods, async (
+            Caller caller, string? tenant, string[]? topic, string? region, int? limit, CancellationToken cancel) =>
         {
             var (audience, named) = (Existing(caller, tenant), TopicsIn(topic ?? [], tenant, caller));
             if (limit is < 1 or > Limits.MaxTrafficTopics || named.Count > Limits.MaxTrafficTopics)
@@ -37,7 +38,10 @@ internal static class MeasurementEndpoints
                 throw RefusedException.Invalid($"an answer has 1 to {Limits.MaxTrafficTopics} topics");
             }
 
-            var list = named.Count > 0 ? traffic.TopicsAsync(audience, named, cancel) : traffic.BusiestAsync(audience, limit ?? DefaultTopics, cancel);
+            region = region is not null && named.Count == 0 ? throw RefusedException.Invalid("`region` needs `topic`")
+                : Parameters.RegionOf(region, options.Control.Tenants.Ledger.Image);
+            var list = named.Count > 0 ? traffic.TopicsAsync(audience, named, cancel, region)
+                : traffic.BusiestAsync(audience, limit ?? DefaultTopics, cancel);
             return Results.Json(await list.ConfigureAwait(false), json.TopicTrafficList);
         }).Produces<TopicTrafficList>().For(Scope.Filtered);
         app.MapMethods("/v1/traffic/topics/{name}", Reads.Methods, async (Caller caller, string name, string? tenant, CancellationToken cancel) => Results.Json(

@@ -41,14 +41,17 @@ internal sealed class TrafficAdmin(IFederationView ledger, ControlOptions option
     }
 
     /// <summary>Some topics, in their order. An active-active topic is the sum of its regional topics.</summary>
-    public async Task<TopicTrafficList> TopicsAsync(Audience audience, IReadOnlyList<(string Tenant, string Name)> topics, CancellationToken cancel)
+    /// <param name="only">The region whose measurements count; null for all.</param>
+    public async Task<TopicTrafficList> TopicsAsync(
+        Audience audience, IReadOnlyList<(string Tenant, string Name)> topics, CancellationToken cancel, string? only = null)
     {
         var wholes = ledger.Image.ActiveActive;
         IEnumerable<string> PartsOf((string Tenant, string Name) topic) =>
             (wholes.GetValueOrDefault(QualifiedName.Of(topic.Tenant, topic.Name))?.AllNames() ?? [topic.Name]).Select(name => QualifiedName.Of(topic.Tenant, name));
 
-        var regions = await RegionAnswers.AskAsync(options, audience, new MeasureCall.ReadTopics([.. topics.SelectMany(PartsOf).Distinct()]), cancel).ConfigureAwait(false);
-        var known = regions.All(static answer => answer.Topics).ToLookup(static topic => QualifiedName.Of(topic.Tenant, topic.Name));
+        var regions = await ReadAsync(audience, topics.SelectMany(PartsOf), cancel).ConfigureAwait(false);
+        var known = regions.Answers.Where(one => one.Region == (only ?? one.Region)).SelectMany(static one => one.Answer.Topics)
+            .ToLookup(static topic => QualifiedName.Of(topic.Tenant, topic.Name));
         return new(
             [
                 .. topics.Select(topic => (Topic: topic, Parts: PartsOf(topic).Where(known.Contains).Select(part => known[part]).ToList())).Where(static one => one.Parts.Count > 0)
@@ -58,6 +61,10 @@ internal sealed class TrafficAdmin(IFederationView ledger, ControlOptions option
             ],
             regions.Unknown);
     }
+
+    /// <summary>What each region has measured of some topics.</summary>
+    public Task<RegionAnswers> ReadAsync(Audience audience, IEnumerable<string> clusterNames, CancellationToken cancel) =>
+        RegionAnswers.AskAsync(options, audience, new MeasureCall.ReadTopics([.. clusterNames.Distinct()]), cancel);
 
     public async Task<TopicTrafficDetails> TopicAsync(string tenant, string name, Audience audience, CancellationToken cancel)
     {

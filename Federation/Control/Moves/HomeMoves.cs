@@ -102,7 +102,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         }
     }
 
-    private static string? WhyRefused(MoveBody body) =>
+    internal static string? WhyRefused(MoveBody body) =>
         body is { Failover: true, From: null } ? "a failover needs `from`: the region that is lost"
         : body is { Bundle: not null, Topics.Length: > 0 } ? "name either topics or a bundle"
         : body is { Topics: null or [], Bundle: null, From: null, Tenant: null } ? "name the topics, their tenant, or the region to move them out of"

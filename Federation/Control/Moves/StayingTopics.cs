@@ -1,9 +1,11 @@
+using System.IO.Enumeration;
 using Federation.Core.Health;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Moves;
 
-/// <summary>The topics that a request for a whole region or tenant does not move, because they have no mirror.</summary>
+/// <summary>The topics that a request for a whole region or a pattern does not move, because they have no mirror.</summary>
 /// <param name="Unknown">Why there may be more of them.</param>
 internal sealed record StayingTopics(StayingTopic[] Topics, string[] Unknown)
 {
@@ -13,6 +15,16 @@ internal sealed record StayingTopics(StayingTopic[] Topics, string[] Unknown)
     public static async Task<StayingTopics> FindAsync(ControlNode control, MoveBody body, CancellationToken cancel)
     {
         var federated = control.Moves.Staying(body).Select(static topic => new StayingTopic(topic.Tenant.Name, topic.Name));
+        if (Array.FindAll(body.Topics ?? [], static name => name.AsSpan().ContainsAny("*?")) is [_, ..] patterns)
+        {
+            var list = await control.LocalTopics.ListAsync(body.Tenant ?? TenantId.Development.Name, cancel).ConfigureAwait(false);
+            var matching = list.Local!.Where(one => one.Region == (body.From ?? one.Region) && one.Region != body.To
+                && patterns.Any(pattern => FileSystemName.MatchesSimpleExpression(pattern, one.Name, ignoreCase: false)));
+            return new(
+                [.. matching.Select(static one => new StayingTopic(one.Tenant, one.Name))],
+                [.. list.Unreachable!.Select(static one => $"which topics clients have created in {one.Region}: it does not answer")]);
+        }
+
         if (body is not { Topics: null or [], Bundle: null, From: { } from } || !control.Tenants.Ledger.Image.Regions.ContainsKey(from))
         {
             return new([.. federated], []);

@@ -376,7 +376,8 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
 
         try
         {
-            var isSurvey = call is MeasureCall.PlanTenantMove or MeasureCall.ReadContents or MeasureCall.CheckOffsetLimits;
+            var isSurvey = call is MeasureCall.PlanTenantMove or MeasureCall.ReadContents or MeasureCall.CheckOffsetLimits
+                or MeasureCall.Administer { Call: Clusters.AdminCall.Change };
             using var stream = channel.Client.Measure(deadline: Deadline(isSurvey ? SurveyLimit : TryLimit), cancellationToken: cancel);
             await GroupCallCodec.WriteAsync(stream.RequestStream, call, region.Name, cancel).ConfigureAwait(false);
             await stream.RequestStream.CompleteAsync().ConfigureAwait(false);

@@ -43,9 +43,9 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public ClusterReplicas Replicas { get; }
 
-    private RegionId Region => _member.Region;
+    public RegionId Region => _member.Region;
 
-    private FederationImage Image => _member.View.Image;
+    public FederationImage Image => _member.View.Image;
 
     /// <summary>Runs a request for as long as the cluster answers. Its <see cref="IOException"/> names the cluster if the region has several.</summary>
     public async Task<T> AskAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancel)

@@ -57,6 +57,7 @@ internal static class RemovalEndpoints
 
         async Task<IResult> RemoveMirrorAsync(FederationCommand.RemoveMirror remove, bool isPlan, bool? noWayBack, CancellationToken cancel)
         {
+            await control.Finder.CheckFederatedAsync(remove.Tenant, remove.Name, "mirror", cancel).ConfigureAwait(false);
             foreach (var topic in noWayBack == true ? [] : RemovalSteps.TopicsOf(control.Tenants.Ledger.Image, remove))
             {
                 await control.WayBack.CheckMirrorAsync(topic, remove.Region, cancel).ConfigureAwait(false);

@@ -15,10 +15,14 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
 
     /// <summary>Queries all regions in parallel. The result has no federated topics, and names the regions that have not answered.</summary>
     /// <param name="tenant">The tenant whose topics to list; null for all tenants.</param>
-    public async Task<TopicList> ListAsync(string? tenant, CancellationToken cancel)
+    /// <param name="only">Null for all regions.</param>
+    public async Task<TopicList> ListAsync(string? tenant, CancellationToken cancel, RegionId? only = null)
     {
         var answers = await Task.WhenAll(
-            options.Regions().SelectMany(region => ledger.Image.ClustersFor(region.Region, tenant).Select(cluster => ReadAsync(region.Region, cluster, cancel)))).ConfigureAwait(false);
+            from region in options.Regions().Select(static one => one.Region)
+            where region == (only ?? region)
+            from cluster in ledger.Image.ClustersFor(region, tenant)
+            select ReadAsync(region, cluster, cancel)).ConfigureAwait(false);
         var topics = answers.SelectMany(static answer => answer.Topics).Where(topic => tenant is null || topic.Tenant == tenant)
             .OrderBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal).ThenBy(static topic => topic.Region, StringComparer.Ordinal);
         return new([]) { Local = [.. topics], Unreachable = [.. answers.Select(static answer => answer.Failure).OfType<UnreachableRegion>().Distinct()] };

@@ -84,6 +84,11 @@ internal static class ApplicationLists
             WrittenTopics = Names(static part => part.WrittenTopics),
             Groups = Names(static part => part.Groups),
             ShareGroups = Names(static part => part.ShareGroups),
+            Members =
+            [
+                .. present.OrderByDescending(static part => part.LastMs).SelectMany(static part => part.Members)
+                    .DistinctBy(static member => (member.Group, member.MemberId)),
+            ],
             TransactionalIds = Names(static part => part.TransactionalIds),
             LacksIdempotence = present.Exists(static part => part.LacksIdempotence),
             HasMoreNames = present.Exists(static part => part.HasMoreNames),

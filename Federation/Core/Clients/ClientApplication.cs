@@ -35,6 +35,9 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
     /// <summary>Those of them that are share groups.</summary>
     public IReadOnlyList<string> ShareGroups { get; init; } = [];
 
+    /// <summary>Its members of groups. Brokers see only the gateways' addresses.</summary>
+    public IReadOnlyList<MemberHost> Members { get; init; } = [];
+
     /// <summary>The ids of its transactional producers.</summary>
     public IReadOnlyList<string> TransactionalIds { get; init; } = [];
 
@@ -50,6 +53,9 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
     /// <summary>The last periods in which its fetches were served, each from its arrival to its answer, the oldest first.</summary>
     public IReadOnlyList<BusyPeriod> Reads { get; init; } = [];
 }
+
+/// <summary>The address from which a gateway has the connection of a group's member.</summary>
+public sealed record MemberHost(string Group, string MemberId, string Host);
 
 /// <summary>A time in which requests of a client have succeeded without a noticeable pause.</summary>
 public sealed record BusyPeriod(long FromMs, long ToMs);

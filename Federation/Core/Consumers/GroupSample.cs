@@ -23,6 +23,9 @@ public sealed record GroupMember(string Id, string? InstanceId, string ClientId,
     /// <summary>The topics that a member of a share group subscribes to; null for other members.</summary>
     public IReadOnlyList<string>? Subscribed { get; init; }
 
+    /// <summary>The partitions of a member of a share group, which other members may have too; null for other members.</summary>
+    internal IReadOnlyList<TopicPartition>? Shared { get; init; }
+
     /// <summary>The address from which the broker has its connection.</summary>
     internal string? Host { get; init; }
 }

@@ -50,7 +50,7 @@ public static class RedundancyChecks
         var (subject, arguments) = (FindingSubject.Topic(clusterName), ArgumentsOf(clusterName, "TOPIC"));
         var command = image.BundleOfTopic(tenant, name) is { } bundle ? $"fed bundle alter {bundle.Arguments} --mirror {other}"
             : federated is not null ? $"fed topic alter {arguments} --mirror {other}"
-            : $"fed topic create {arguments} --home {facts.Region} --mirror {other} --adopt";
+            : $"fed topic alter {arguments} --region {facts.Region} --mirror {other}";
         return FindingKind.TopicWithoutMirror.About(
             subject, $"{Named(subject)} has no mirror, so it cannot fail over if {facts.Region} is lost", $"If it has to survive that, run `{command}`.");
     }

@@ -23,12 +23,14 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
     public const int MaxNames = 10_000;
     public const int MaxNameChars = 1_000;
     private const int MaxClientIdChars = 255;
+    private const int MaxMembers = 16;
     private const int BytesPerEntry = 80;
 
     private readonly Lock _gate = new();
     private readonly HashSet<(NameUse Use, string Name, Guid Id)> _names = [];
     private readonly List<(long FromMs, long ToMs)> _writes = [];
     private readonly List<(long FromMs, long ToMs)> _reads = [];
+    private readonly List<(string Group, string Id)> _members = [];
     private string? _clientId;
     private long _sinceMs;
     private long _lastMs;
@@ -70,6 +72,28 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
 
             _bytes += bytes;
             _names.Add((use, name, id));
+        }
+    }
+
+    /// <summary>Records a member of a group. A member gets a new id when it joins again, so only the last ones stay.</summary>
+    public void AddMember(string group, string id)
+    {
+        static int BytesOf((string Group, string Id) member) => BytesPerEntry + ((member.Group.Length + member.Id.Length) * sizeof(char));
+        lock (_gate)
+        {
+            if (_isClosed || group.Length + id.Length > MaxNameChars || _members.Contains((group, id)))
+            {
+                return;
+            }
+
+            var isFull = _members.Count == MaxMembers;
+            var more = BytesOf((group, id)) - (isFull ? BytesOf(_members[0]) : 0);
+            if (connection.Tenant.Applications.TryReserve(more))
+            {
+                _bytes += more;
+                _members.RemoveRange(0, isFull ? 1 : 0);
+                _members.Add((group, id));
+            }
         }
     }
 
@@ -127,6 +151,7 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
                 LastMs = _lastMs,
                 LacksIdempotence = _lacksIdempotence,
                 HasMoreNames = _hasMoreNames,
+                Members = _members.ConvertAll(member => new MemberHost(member.Group, member.Id, connection.Host)),
                 Writes = _writes.ConvertAll(static period => new BusyPeriod(period.FromMs, period.ToMs)),
                 Reads = _reads.ConvertAll(static period => new BusyPeriod(period.FromMs, period.ToMs)),
             };

@@ -55,6 +55,11 @@ internal sealed class ApplicationStep(IRequestStep next) : IRequestStep
                 use.Add(NameUse.Transaction, transaction);
             }
 
+            if (group is not null && MemberOf(r.Message) is { Length: > 0 } member)
+            {
+                use.AddMember(group, member);
+            }
+
             AddTopics(use, r.Message);
             if (r.Message is ProduceRequest { Acks: 0 })
             {
@@ -91,6 +96,16 @@ internal sealed class ApplicationStep(IRequestStep next) : IRequestStep
         TxnOffsetCommitRequest commit => (commit.GroupId, commit.TransactionalId),
         EndTxnRequest end => (null, end.TransactionalId),
         _ => (null, null),
+    };
+
+    private static string? MemberOf(IWireMessage? request) => request switch
+    {
+        JoinGroupRequest join => join.MemberId,
+        SyncGroupRequest sync => sync.MemberId,
+        HeartbeatRequest beat => beat.MemberId,
+        ConsumerGroupHeartbeatRequest beat => beat.MemberId,
+        ShareGroupHeartbeatRequest beat => beat.MemberId,
+        _ => null,
     };
 
     private static void AddTopics(ConnectionUse use, IWireMessage? request)

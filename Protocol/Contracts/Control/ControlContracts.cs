@@ -38,7 +38,7 @@ public sealed record CreateTopicBody
     public bool DryRun { get; init; }
 }
 
-/// <summary>Body of `PATCH /v1/topics/NAME`: changes to a federated topic.</summary>
+/// <summary>Body of `PATCH /v1/topics/NAME`: changes to a topic.</summary>
 public sealed record AlterTopicBody
 {
     /// <summary>The value that returns a setting to the cluster's default.</summary>
@@ -60,7 +60,7 @@ public sealed record AlterTopicBody
     public string[]? ActiveActive { get; init; }
 }
 
-/// <summary>A federated topic, as all regions see it.</summary>
+/// <summary>A topic, as all regions see it.</summary>
 public sealed record TopicResource
 {
     public required string Tenant { get; init; }
@@ -82,6 +82,7 @@ public sealed record TopicResource
     /// <summary>
     /// "creating" until the home serves the topic and every mirror is open, then "ready"; "catching-up" while a mirror lacks older records; "failed" with a reason;
     /// "degraded" while the region of a mirror does not answer; "deleting" and "deleted" after a deletion.
+    /// "local": a client has created it, and only its region has it.
     /// </summary>
     public required string State { get; init; }
 
@@ -111,9 +112,15 @@ public sealed record TopicList(TopicResource[] Topics)
     /// <summary>With `?groups=true`: the groups of those topics in this answer that have some.</summary>
     public TopicGroups[]? Groups { get; init; }
 
+    /// <summary>With `?sort=size`: the topics of this answer, the largest first.</summary>
+    public TopicSize[]? Sizes { get; init; }
+
     /// <summary>With `limit`. Federated and local topics share one order, by tenant and name.</summary>
     public PageResource? Page { get; init; }
 }
+
+/// <summary>A topic's size: that on the brokers or that in tiered storage, whichever is larger; absent if not measured.</summary>
+public sealed record TopicSize(string Tenant, string Name, string Region, long? Bytes);
 
 /// <summary>The consumer groups that read a topic. `GET /v1/groups?topic=NAME` lists them.</summary>
 /// <param name="Groups">How many there are.</param>
@@ -200,6 +207,9 @@ public sealed record Problem(string Title, int Status, string? Detail);
 [JsonSerializable(typeof(AlterTopicBody))]
 [JsonSerializable(typeof(TopicResource))]
 [JsonSerializable(typeof(TopicList))]
+[JsonSerializable(typeof(DeleteRecordsBody))]
+[JsonSerializable(typeof(RecordDeletion))]
+[JsonSerializable(typeof(SettingList))]
 [JsonSerializable(typeof(MirrorList))]
 [JsonSerializable(typeof(MirrorLinkList))]
 [JsonSerializable(typeof(RegionList))]

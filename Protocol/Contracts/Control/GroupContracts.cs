@@ -46,6 +46,9 @@ public sealed record GroupInRegion
 /// <param name="CrashLoops">The partitions in which one member after the other has ended without committing.</param>
 public sealed record GroupDetails(string Type, string[] Topics, LagResource? Lag, SuspectOffsets[] CrashLoops)
 {
+    /// <summary>standby if the group has members only in other regions; else the status of <see cref="Lag"/>, if known.</summary>
+    public string? Status { get; init; }
+
     /// <summary>The partitions without a committed offset in which records may wait. Their offset is -1.</summary>
     public GroupPosition[]? Uncommitted { get; init; }
 }
@@ -56,7 +59,7 @@ public sealed record GroupDetails(string Type, string[] Topics, LagResource? Lag
 public sealed record SuspectOffsets(string Topic, int Partition, long From, long To, int Members);
 
 /// <summary>How far a group is behind. Also the answer of `GET /v1/groups/NAME/lag`.</summary>
-/// <param name="Status">ok, rewound, falling-behind, blocked, stalled or stopped.</param>
+/// <param name="Status">ok, rewound, falling-behind, blocked, stalled, stopped, or standby: the members are in another region.</param>
 /// <param name="LagSeconds">How long the first unread record has waited.</param>
 /// <param name="CatchUpSeconds">When the lag will be 0 at the present rates; absent if it does not shrink.</param>
 /// <param name="RetentionSeconds">When retention may delete the first unread record; absent if it will not.</param>
@@ -93,7 +96,28 @@ public sealed record GroupList(GroupResource[] Groups, string[] Troubles)
 
     /// <summary>With `limit`: how many milliseconds ago the groups were read. Many groups are not read again for each request.</summary>
     public long? AgeMs { get; init; }
+
+    /// <summary>With `GET /v1/groups/NAME?members=true`: the group's members in all regions.</summary>
+    public MemberResource[]? Members { get; init; }
 }
+
+/// <summary>A member of a group.</summary>
+/// <param name="Host">The address from which a gateway has its connection; absent if no gateway reports it.</param>
+/// <param name="Assignment">Absent while the group rebalances, and for members that are not consumers.</param>
+public sealed record MemberResource(
+    string Region, string MemberId, string? InstanceId, string ClientId, string? Host, AssignedPartitions[]? Assignment)
+{
+    /// <summary>Its partitions, as "orders:0,1 payments:2".</summary>
+    public string DescribeAssignment() => Assignment switch
+    {
+        null => "unknown",
+        [] => "none",
+        _ => string.Join(' ', Assignment.Select(static one => $"{one.Topic}:{string.Join(',', one.Partitions)}")),
+    };
+}
+
+/// <summary>A member's partitions of one topic.</summary>
+public sealed record AssignedPartitions(string Topic, int[] Partitions);
 
 /// <summary>The JSON of groups: camelCase, nulls left out.</summary>
 [JsonSourceGenerationOptions(

@@ -58,7 +58,7 @@ internal static class RouteRights
         [Right.SeeFederation] =
         [
             "GET /metrics", "GET /v1/brokers", "GET /v1/cluster", "GET /v1/clusters", "GET /v1/control", "GET /v1/mirrors/limits",
-            "GET /v1/mirrors/processes", "GET /v1/nodes", "GET /v1/regions/{region}/removal",
+            "GET /v1/brokers/{id}/settings", "GET /v1/mirrors/processes", "GET /v1/nodes", "GET /v1/regions/{region}/removal",
             "GET /v1/tenant-moves", "GET /v1/tenants/{tenant}/regions/{region}/removal", "GET /v1/tenants/{tenant}/removal",
         ],
         [Right.ChangeFederation] =
@@ -83,7 +83,7 @@ internal static class RouteRights
             "GET /v1/quotas/usage", "GET /v1/regions", "GET /v1/status", "GET /v1/tenants", "GET /v1/tenants/{tenant}",
             "GET /v1/tenants/{tenant}/acls", "GET /v1/tenants/{tenant}/clients", "GET /v1/tenants/{tenant}/credentials",
             "GET /v1/tenants/{tenant}/policies", "GET /v1/topics", "GET /v1/topics/{name}",
-            "GET /v1/topics/{name}/mirrors/{region}/removal", "GET /v1/topics/{name}/partitions",
+            "GET /v1/topics/{name}/mirrors/{region}/removal", "GET /v1/topics/{name}/partitions", "GET /v1/topics/{name}/settings",
             "GET /v1/topics/{name}/writers/{region}/removal", "GET /v1/traffic", "GET /v1/traffic/tenants", "GET /v1/traffic/topics",
             "GET /v1/traffic/topics/{name}", "GET /v1/usage", "GET /v1/whoami",
         ],
@@ -94,7 +94,7 @@ internal static class RouteRights
             "DELETE /v1/forks/{fork}", "POST /v1/forks/{fork}/reconcile", "DELETE /v1/groups/{name}", "POST /v1/groups/{name}/limits",
             "POST /v1/groups/{name}/reset", "POST /v1/moves", "DELETE /v1/moves/{topic}", "DELETE /v1/moves/{topic}/losses/{region}",
             "POST /v1/topics", "DELETE /v1/topics/{name}", "PATCH /v1/topics/{name}", "DELETE /v1/topics/{name}/mirrors/{region}",
-            "DELETE /v1/topics/{name}/writers/{region}",
+            "DELETE /v1/topics/{name}/writers/{region}", "POST /v1/topics/{name}/delete-records",
         ],
         [Right.ManageAccess] =
         [

@@ -30,6 +30,15 @@ public sealed class SelfServiceTests(OperatorWorld world)
         (await ian.JsonAsync("POST", "/v1/moves", new { topics = (string[])["tps-1"], to = "us" })).IsRefused(403, "may not use region us");
         Assert.Equal("3600000", (string?)(await ian.JsonAsync("PATCH", "/v1/topics/tps-1", new { partitions = 3, configs = Retention("default") })).Ok()["configs"]!["retention.ms"]);
 
+        // The same rules apply to the client's topic.
+        (await ian.JsonAsync("PATCH", "/v1/topics/local", new { partitions = 2 })).IsRefused(403, "its quota is 4");
+        (await ian.JsonAsync("PATCH", "/v1/topics/local", new { configs = Retention("-1") })).IsRefused(403, "at most 3600000");
+        (await ian.JsonAsync("PATCH", "/v1/topics/local", new { mirrors = (string[])["us"] })).IsRefused(403, "may not use region us");
+        (await ian.JsonAsync("PATCH", "/v1/topics/local", new { configs = Retention("1h") })).Ok();
+        var plan = await ian.GetAsync("/v1/moves/plan?region=eu");
+        Assert.Contains("local", plan.Each("topics", "topic").Split(' '));
+        Assert.DoesNotMatch("acme|globex|hidden|demo", plan.Text);
+
         // The federation's operators make the rules.
         (await root.JsonAsync("PATCH", "/v1/topics/tps-1?tenant=initech", new { configs = Retention("2h") })).Ok();
         await root.ControlAsync("/v1/tenants/initech/suspend", new { });

@@ -111,7 +111,7 @@ public sealed class TopicSettingsTests : IDisposable
     [InlineData("sales --failover auto", 2, "topic sales is active-active")]
     [InlineData("t --delete-config retention.ms=1", 2, "write only the setting's name")]
     [InlineData("sales --config unknown=1 --partitions 3", 2, "refuses the settings: Unknown topic config name")]
-    [InlineData("missing --config retention.ms=1", 3, "no federated topic missing")]
+    [InlineData("missing --config retention.ms=1", 3, "no topic missing")]
     [InlineData("sales --config retention.ms=1", 7, "us cannot change the settings of topic sales.us: no answer")]
     public async Task A_refused_change_leaves_everything_as_it_is(string words, int code, string says)
     {

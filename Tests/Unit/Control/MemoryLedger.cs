@@ -20,6 +20,9 @@ internal sealed class MemoryLedger(Clock clock) : IControlLedger
 
     public FederationImage Image => _image;
 
+    /// <summary>The commands for which <see cref="ExecuteAsync"/> finds no quorum.</summary>
+    public Func<FederationCommand, bool> Fails { get; set; } = static _ => false;
+
     public FederationReply Execute(FederationCommand command)
     {
         FederationReply reply;
@@ -57,6 +60,6 @@ internal sealed class MemoryLedger(Clock clock) : IControlLedger
     public ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default)
     {
         cancel.ThrowIfCancellationRequested();
-        return new(Execute(command));
+        return Fails(command) ? ValueTask.FromException<FederationReply>(new IOException("no quorum")) : new(Execute(command));
     }
 }

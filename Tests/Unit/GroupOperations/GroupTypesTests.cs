@@ -56,6 +56,9 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
         var group = await DescribeAsync();
         Assert.Equal((GroupResources.NameOf(type), 1, 4), (group.Details!.Type, group.Members, Assert.Single(group.Positions).Offset));
         Assert.NotNull(group.Details.Lag!.RetentionSeconds);
+
+        // The address that the broker sees is not shown, because it is usually a gateway's.
+        Assert.Contains($"eu\ttest\t?\torders:0\t{member.Id}", await FedAsync("group describe g --members"), StringComparison.Ordinal);
         Assert.Contains("has members", await FedAsync("group reset g --to-latest", code: 5), StringComparison.Ordinal);
         if (type == GroupType.Share)
         {

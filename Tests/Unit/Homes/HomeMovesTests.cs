@@ -35,6 +35,17 @@ public sealed class HomeMovesTests
         Assert.Empty(moves.Staying(new MoveBody { Topics = ["audit"] }));
     }
 
+    [Fact]
+    public async Task A_drain_that_fails_halfway_says_what_it_has_begun()
+    {
+        var ledger = Open(Clock.System, "a", "b");
+        ledger.Fails = static command => command is FederationCommand.MoveTopic { Name: "b" };
+        var (_, _, moves) = await new HomeMoves(ledger, new Links(), Clock.System)
+            .MoveAsync(new() { From = "eu", To = "us", AcceptWait = true }, TestContext.Current.CancellationToken);
+        Assert.Equal([("a", "fencing"), ("b", "refused")], moves.Select(static move => (move.Topic, move.State)));
+        Assert.Contains("no quorum", moves[1].Reason, StringComparison.Ordinal);
+    }
+
     /// <summary>After the response, the old home continues to hand over topics. No record is lost, although the request would accept that.</summary>
     [Fact]
     public async Task A_failover_is_answered_after_20_seconds_although_the_old_home_still_hands_over_topics()

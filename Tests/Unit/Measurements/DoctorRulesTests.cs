@@ -156,7 +156,8 @@ public sealed class DoctorRulesTests
             0, Topic("acme.orders", replicas: 1), Topic("acme.alone"), Topic("demo.local"), Topic("near.t"), Topic("acme._schemas", replicas: 1), Topic("acme.orders.fork-2-eu"),
             Topic("__consumer_offsets", replicas: 1), Topic("no-tenant.t", replicas: 1));
         Assert.Equal(
-            ["fed topic reassign orders --tenant acme --replicas 3", "fed topic alter alone --tenant acme --mirror us", "fed topic create local --home eu --mirror us --adopt"],
+            ["fed topic reassign orders --tenant acme --replicas 3", "fed topic alter alone --tenant acme --mirror us",
+                "fed topic alter local --region eu --mirror us"],
             Examine(Facts() with { Cluster = cluster }).Select(static finding => finding.Remedy.Split('`')[1]));
         var small = Facts() with { Cluster = ClusterAt(0, Topic("acme.orders", replicas: 1), Topic("near.t", replicas: 1)) with { Brokers = [BrokerOf(1)] } };
         var single = Assert.Single(Examine(small));
@@ -169,8 +170,8 @@ public sealed class DoctorRulesTests
     {
         var (facts, tenant) = (Facts() with { Cluster = ClusterAt(0, Topic("acme.local", replicas: 1)) }, new Audience(["acme"]));
         IEnumerable<string> Ends(Audience audience) => Doctor.Examine(facts, audience).Select(static finding => finding.Remedy.Split(' ')[^1]);
-        Assert.Equal(["--url.", "--adopt`."], Ends(Audience.All));
-        Assert.Equal(["that.", "--adopt`."], Ends(tenant));
+        Assert.Equal(["--url.", "us`."], Ends(Audience.All));
+        Assert.Equal(["that.", "us`."], Ends(tenant));
         Assert.Equal(["that.", "credential."], Ends(tenant with { Principal = "User:app", Host = "10.0.0.1" }));
     }
 

@@ -5,6 +5,10 @@ internal static class ClusterCalls
 {
     public static ControlCall<MemberClusterList> List() => ControlCall.Get($"/v1/clusters", ClusterJson.Default.MemberClusterList);
 
+    public static ControlCall<SettingList> Settings(string broker, string? region, string? cluster) =>
+        ControlCall.Get($"/v1/brokers/{broker}/settings", ControlJson.Default.SettingList).With("region", region).With("cluster", cluster)
+            .Regional((region ?? cluster) is null);
+
     public static ControlCall<ClusterChange> Add(AddClusterBody body) =>
         ControlCall.Post($"/v1/clusters", ClusterJson.Default.ClusterChange).WithBody(body, ClusterJson.Default.AddClusterBody);
 

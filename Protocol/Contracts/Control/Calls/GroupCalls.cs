@@ -9,8 +9,9 @@ internal static class GroupCalls
         ControlCall.Get($"/v1/groups", GroupJson.Default.GroupList).With("lag", lag).With("tenant", tenant).With("topic", topic)
             .With("sort", sort).With("search", search).With("offset", offset).With("limit", limit);
 
-    public static ControlCall<GroupList> Describe(string name, string? tenant, bool lag = false) =>
-        ControlCall.Get($"/v1/groups/{name}", GroupJson.Default.GroupList).With("lag", lag).With("tenant", tenant);
+    public static ControlCall<GroupList> Describe(string name, string? tenant, bool lag = false, bool members = false) =>
+        ControlCall.Get($"/v1/groups/{name}", GroupJson.Default.GroupList).With("lag", lag).With("tenant", tenant)
+            .With("members", members);
 
     public static ControlCall<GroupLimits> Limits(string name, string? tenant) =>
         ControlCall.Get($"/v1/groups/{name}/limits", GroupJson.Default.GroupLimits).With("tenant", tenant);

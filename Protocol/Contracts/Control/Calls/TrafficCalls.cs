@@ -9,9 +9,10 @@ internal static class TrafficCalls
     public static ControlCall<TenantTrafficList> Tenants() =>
         ControlCall.Get($"/v1/traffic/tenants", TrafficJson.Default.TenantTrafficList);
 
-    public static ControlCall<TopicTrafficList> Topics(string? tenant = null, int? limit = null, string? topic = null) =>
+    public static ControlCall<TopicTrafficList> Topics(
+        string? tenant = null, int? limit = null, string? topic = null, string? region = null) =>
         ControlCall.Get($"/v1/traffic/topics", TrafficJson.Default.TopicTrafficList).With("limit", limit).With("topic", topic)
-            .With("tenant", tenant);
+            .With("tenant", tenant).With("region", region);
 
     public static ControlCall<TopicTrafficDetails> Topic(string name, string? tenant) =>
         ControlCall.Get($"/v1/traffic/topics/{name}", TrafficJson.Default.TopicTrafficDetails).With("tenant", tenant);

@@ -488,6 +488,33 @@ public static partial class Limits
     /// <summary>An operator's pass for a tenant's records, as a header.</summary>
     public const int MaxRecordPassChars = 2048;
 
+    /// <summary>Rules for single sign-on in a federation.</summary>
+    public const int MaxSignInRules = 2000;
+
+    /// <summary>Tenants of one rule for single sign-on.</summary>
+    public const int MaxSignInRuleTenants = 1000;
+
+    /// <summary>Claims of one rule for single sign-on.</summary>
+    public const int MaxSignInRuleClaims = 16;
+
+    /// <summary>A claim's name with one of its values. Longer ones in an operator's token are ignored.</summary>
+    public const int MaxClaimChars = 1024;
+
+    /// <summary>The claim `sub` of an operator, as in OpenID Connect.</summary>
+    public const int MaxSubClaimBytes = 255;
+
+    /// <summary>Sign-ins of all people.</summary>
+    public const int MaxSignIns = 10_000;
+
+    /// <summary>Sign-ins of one person. Another one ends the oldest.</summary>
+    public const int MaxSignInsOfPerson = 10;
+
+    /// <summary>The claims that one sign-in stores in the ledger.</summary>
+    public const int MaxSignInClaimChars = 128 * 1024;
+
+    /// <summary>The claims that all sign-ins store in the ledger.</summary>
+    public const int MaxStoredClaimChars = 16 * 1024 * 1024;
+
     /// <summary>Dead letters that one request lists.</summary>
     public const int MaxListedDeadLetters = 1000;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Federation.Core.Health;
+using Federation.Core.Tenancy.Authentication;
 using Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
@@ -67,6 +68,9 @@ public sealed record BridgeOptions
 
     /// <summary>Returns whether this region mirrors a tenant's topic. A cursor may then be ahead of it.</summary>
     public Func<string, string, bool> IsMirror { get; init; } = static (_, _) => false;
+
+    /// <summary>Returns whether the sign-in of a pass has ended. The gateway closes its connections only a moment later.</summary>
+    public Func<RecordPass, bool> IsRevoked { get; init; } = static _ => false;
 
     /// <summary>Returns whether a tenant's name for a topic is the plain name of one that several regions write to.</summary>
     public Func<string, string, bool> IsActiveActive { get; init; } = static (_, _) => false;

@@ -73,7 +73,10 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     public TenantDirectory Directory => options.Directory?.Image.Tenants ?? TenantDirectory.Initial;
 
     /// <summary>The tenants, the time and the secret that a sign-in is checked against now.</summary>
-    public SignInContext SignInContext() => new(Directory, options.Region, options.Clock.WallMs, options.Secret);
+    public SignInContext SignInContext() => new(Directory, options.Region, options.Clock.WallMs, options.Secret)
+    {
+        Image = options.Directory?.Image ?? FederationImage.Empty,
+    };
 
     /// <summary>The tenant's virtual cluster behind one listener.</summary>
     /// <param name="host">The listener's advertised host.</param>

@@ -179,6 +179,7 @@ public sealed class FederationHost : IAsyncDisposable
             Tls = tls,
             Operators = _options.OperatorsFile is null && _options.AdminToken is null ? null
                 : new(_options.OperatorsFile, _options.AdminToken, loggers.CreateLogger("control"), clock),
+            SignOn = _options.SignOn,
             Audit = audit,
 
             // `fed up` listens on loopback, so all its names are known. Other processes may have any name behind a proxy.

@@ -70,6 +70,9 @@ public sealed record FederationOptions
     /// <summary>Token of the operator "admin". If neither this token nor an operators file is set, everybody who can connect may use the control API.</summary>
     public string? AdminToken { get; init; }
 
+    /// <summary>The identity providers of operators.</summary>
+    internal Control.SignOn.SignOnOptions SignOn { get; init; } = new([]);
+
     /// <summary>File with the schema registry's tenants, credentials and permissions; null: only the development tenant, without authentication.</summary>
     public string? TenantsFile { get; init; }
 }

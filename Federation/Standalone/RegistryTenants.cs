@@ -51,6 +51,7 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
         if (RecordPass.IsIn(question.Authorization))
         {
             return RecordPass.Read(secret.Span, question.Authorization!, clock.WallMs) is { } pass && pass.Tenant == (question.PathTenant ?? pass.Tenant) && pass.AccountIn(tenants) is { } own
+                && !pass.IsRevoked(ledger.Image)
                 ? Admit(own, pass.Principal, pass.MayWrite)
                 : TenantAnswer.Unauthorized;
         }

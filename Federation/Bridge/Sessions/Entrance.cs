@@ -24,6 +24,11 @@ internal sealed class Entrance(BridgeOptions options)
         if (RecordPass.IsIn(authorization))
         {
             var pass = RecordPass.Read(options.Secret.Span, authorization!, options.Clock.WallMs);
+            if (pass is not null && options.IsRevoked(pass))
+            {
+                throw ProblemKind.Unauthenticated.Error(SignInContext.RevokedPass);
+            }
+
             var why = pass is null ? SignInContext.WrongPass
                 : protocol != Caller.Http ? "passes are accepted only below /kafka"
                 : (options.Sasl ?? options.Certificates) is null ? "this gateway has no listener at which tenants sign in, so it accepts no passes"

@@ -9,7 +9,7 @@ namespace Federation.Control.Access;
 /// <summary>`/v1/whoami`: the caller's rights. `/v1/tenants/{tenant}/passes`: an operator's access to a tenant's records and schemas.</summary>
 internal static class AccessEndpoints
 {
-    /// <summary>A pass cannot be revoked, so an operator who is removed keeps it for at most this long.</summary>
+    /// <summary>Only the passes of sign-ins can be revoked. Other operators keep theirs for this long after their removal.</summary>
     private static readonly TimeSpan PassLifetime = TimeSpan.FromMinutes(15);
 
     public static void Map(WebApplication app, RegionHttpOptions options)
@@ -21,8 +21,13 @@ internal static class AccessEndpoints
             caller.Reason = body?.Reason;
             var account = options.Control.Tenants.Ledger.Image.Tenants.Tenants[options.Control.GroupRegions.TenantOf(tenant)];
             new SelfService(options.Control, caller, tenant).CheckContents();
-            var expires = DateTimeOffset.FromUnixTimeMilliseconds(options.Clock.WallMs) + PassLifetime;
-            var pass = new RecordPass(tenant, account.Incarnation, caller.Principal, caller.Operator.Role == OperatorRole.Admin, expires.ToUnixTimeMilliseconds());
+            var expiresMs = options.Clock.WallMs + (long)PassLifetime.TotalMilliseconds;
+            expiresMs = Math.Min(expiresMs, caller.SignedOn?.ExpiresMs ?? expiresMs);
+            var expires = DateTimeOffset.FromUnixTimeMilliseconds(expiresMs);
+            var pass = new RecordPass(tenant, account.Incarnation, caller.Principal, caller.Operator.Role == OperatorRole.Admin, expiresMs)
+            {
+                SignIn = caller.SignedOn?.SignIn,
+            };
             return Results.Json(
                 new RecordPassResource(tenant, pass.Principal, pass.MayWrite, expires, pass.ToHeader(options.Secret.Span)), AccessJson.Default.RecordPassResource,
                 statusCode: StatusCodes.Status201Created);
@@ -33,6 +38,12 @@ internal static class AccessEndpoints
     {
         var (who, isAdmin) = (caller.Operator, caller.Operator.Role == OperatorRole.Admin);
         var records = caller.NeedsReason ? (isAdmin ? "with-reason" : "none") : isAdmin ? "write" : "read";
-        return new(who.Name, isAdmin ? "admin" : "viewer", who.Tenants?.ToArray(), caller.IsSignedIn, records, caller.Principal);
+        var several = caller.SignedOn is { HasSeveralRoles: true } ? caller.SignedOn.Roles : null;
+        return new(who.Name, isAdmin ? "admin" : "viewer", who.Tenants?.ToArray(), caller.IsSignedIn, records, caller.Principal)
+        {
+            SignIn = caller.SignedOn?.SignIn,
+            AdminOf = several?.AdminOf,
+            ViewerOf = several?.Tenants.Except(several.AdminOf).ToArray(),
+        };
     }
 }

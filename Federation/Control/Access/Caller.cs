@@ -16,6 +16,9 @@ internal sealed class Caller(Operator who, bool isSignedIn)
 
     public bool IsSignedIn => isSignedIn;
 
+    /// <summary>Null unless the operator's role comes from rules for single sign-on.</summary>
+    public SignOn.SignedOnOperator? SignedOn { get; init; }
+
     /// <summary>Whether this is an operator of the whole federation.</summary>
     public bool SeesAll => who.Tenants is null;
 
@@ -48,7 +51,7 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     public Action<string>? CheckChosen { get; set; }
 
     /// <summary>The operator as the ACLs of tenants name it, without "User:". No credential can have a principal with a colon.</summary>
-    public string Principal => $"operator:{who.Name}";
+    public string Principal => $"operator:{SignedOn?.Identity.Account ?? who.Name}";
 
     /// <summary>Binds a parameter of a route. Without <see cref="OperatorCheck"/>, it fails.</summary>
     public static ValueTask<Caller?> BindAsync(HttpContext context) => new(context.Features.Get<Caller>());
@@ -65,7 +68,8 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     {
         if (tenant is not null && !Sees(tenant))
         {
-            throw RefusedException.Forbidden($"{who.Name} manages only {string.Join(", ", who.Tenants!)}");
+            var manages = SignedOn is { HasSeveralRoles: true } && who.Role == OperatorRole.Admin ? "is an admin of" : "manages";
+            throw RefusedException.Forbidden($"{who.Name} {manages} only {string.Join(", ", who.Tenants!)}");
         }
     }
 
@@ -76,6 +80,10 @@ internal sealed class Caller(Operator who, bool isSignedIn)
         tenant ??= who.Tenants switch
         {
             null => null,
+
+            // Otherwise a change could be about another tenant than the same request as a read.
+            _ when SignedOn is { HasSeveralRoles: true } =>
+                throw RefusedException.Invalid($"{who.Name} has roles for several tenants; choose one with --tenant"),
             [var only] => only,
             var own => throw RefusedException.Invalid($"{who.Name} manages the tenants {string.Join(", ", own)}; choose one with --tenant"),
         };

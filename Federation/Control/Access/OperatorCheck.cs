@@ -1,6 +1,7 @@
 using Federation.Control.Audit;
 using Federation.Control.Groups;
 using Federation.Control.Http;
+using Federation.Control.SignOn;
 using Federation.Core.Tenancy.Authentication;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Http;
@@ -12,7 +13,7 @@ namespace Federation.Control.Access;
 /// Finds the operator of each request, refuses what is outside the route's <see cref="Scope"/> or the operator's role, and has changes written to the audit log. It must run
 /// after the router, and inside <see cref="Problems.CatchAsync"/>.
 /// </summary>
-internal sealed class OperatorCheck(RegionHttpOptions options)
+internal sealed class OperatorCheck(RegionHttpOptions options, SingleSignOn signOn)
 {
     private const string Bearer = "Bearer ";
     private const string TenantParameter = "tenant";
@@ -24,25 +25,33 @@ internal sealed class OperatorCheck(RegionHttpOptions options)
 
     private readonly RequestAudit _audit = new(options);
 
+    /// <summary>The bearer token of a request; null if it has none.</summary>
+    public static string? BearerOf(HttpRequest request) =>
+        request.Headers.Authorization.ToString() is var header && header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)
+            ? header[Bearer.Length..].Trim()
+            : null;
+
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         var route = ScopeOf(context);
         if (route.Scope is Scope.Everyone or Scope.Monitoring)
         {
-            context.Features.Set(new Caller(route.Scope == Scope.Monitoring ? MonitorOf(context) : Stranger, isSignedIn: false));
+            var who = route.Scope == Scope.Monitoring ? await MonitorOfAsync(context, route).ConfigureAwait(false) : Stranger;
+            context.Features.Set(new Caller(who, isSignedIn: false));
             await next(context).ConfigureAwait(false);
             return;
         }
 
-        if ((options.Operators is null ? Anonymous : Find(context)) is not { } found)
+        var isRead = Reads.Methods.Contains(context.Request.Method);
+        var (found, signedOn, refusal) = await FindAsync(context, route, isRead).ConfigureAwait(false);
+        if (found is null)
         {
-            await AskForTokenAsync(context).ConfigureAwait(false);
-            return;
+            context.Response.Headers.WWWAuthenticate = "Bearer";
+            throw refusal ?? RefusedException.Unauthorized(WhyUnknown(context.Request.Headers.Authorization.ToString()));
         }
 
         var host = context.Request.Headers["X-Forwarded-For"].ToString();
-        var caller = new Caller(found, isSignedIn: options.Operators is not null) { Host = host };
-        var isRead = Reads.Methods.Contains(context.Request.Method);
+        var caller = new Caller(found, isSignedIn: options.Operators is not null) { Host = host, SignedOn = signedOn };
         if (!isRead && found.Role == OperatorRole.Admin && route is { OnlyReads: false, InAnyState: false })
         {
             caller.CheckChosen = tenant => new SelfService(options.Control, caller, tenant).CheckChange(TopicOf(context.Request));
@@ -77,7 +86,7 @@ internal sealed class OperatorCheck(RegionHttpOptions options)
     {
         var (request, who) = (context.Request, caller.Operator);
         var inPath = request.RouteValues.GetValueOrDefault(TenantParameter) as string;
-        var named = inPath ?? (request.Query.TryGetValue(TenantParameter, out var values) ? values.ToString() : null);
+        var named = TenantOf(request);
         if (route.Scope == Scope.Federation)
         {
             caller.Note(caller.SeesAll ? inPath : throw RefusedException.Forbidden($"{who.Name} manages only {string.Join(", ", who.Tenants!)}; ask an operator of the whole federation"));
@@ -109,28 +118,64 @@ internal sealed class OperatorCheck(RegionHttpOptions options)
         }
     }
 
-    private static Task AskForTokenAsync(HttpContext context)
+    /// <summary>The tenant in the path or the query; null if they name none.</summary>
+    private static string? TenantOf(HttpRequest request) => request.RouteValues.GetValueOrDefault(TenantParameter) as string
+        ?? (request.Query.TryGetValue(TenantParameter, out var values) ? values.ToString() : null);
+
+    private string WhyUnknown(string header)
     {
-        var header = context.Request.Headers.Authorization.ToString();
-        context.Response.Headers.WWWAuthenticate = "Bearer";
-        return Problems.WriteAsync(context, StatusCodes.Status401Unauthorized, header.Length == 0
-            ? "the control API requires an operator's token: set FED_TOKEN, or FED_TOKEN_FILE to a file that has it. "
-                + "An operator's certificate works only at the region's address with TLS, `http.listeners.https`, if `client-authority` is set there"
-            : header.StartsWith(CertificatePass.Scheme, StringComparison.Ordinal) ? "no operator has this certificate"
-            : "no operator has this token");
+        if (header.Length > 0)
+        {
+            var isCertificate = header.StartsWith(CertificatePass.Scheme, StringComparison.Ordinal);
+            return isCertificate ? "no operator has this certificate" : "no operator has this token";
+        }
+
+        var login = options.SignOn.Providers.Any(static provider => provider.Client is not null) ? "run `fed login`, or " : "";
+        return $"the control API requires an operator's token: {login}set FED_TOKEN, or FED_TOKEN_FILE to a file that has it. "
+            + "An operator's certificate works only at the region's address with TLS, `http.listeners.https`, "
+            + "if `client-authority` is set there";
     }
 
-    private Operator? Find(HttpContext context)
+    /// <summary>The file comes first, so its operators never wait for an identity provider.</summary>
+    private async Task<(Operator? Found, SignedOnOperator? SignedOn, RefusedException? Refusal)> FindAsync(
+        HttpContext context, RouteScope route, bool isRead)
     {
-        var header = context.Request.Headers.Authorization.ToString();
-        return header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? options.Operators?.Find(header[Bearer.Length..].Trim())
-            : CertificatePass.Read(options.Secret.Span, header) is { } fingerprint ? options.Operators?.FindCertificate(fingerprint) : null;
+        if (options.Operators is not { } file)
+        {
+            return (Anonymous, null, null);
+        }
+
+        if (BearerOf(context.Request) is not { } token)
+        {
+            var fingerprint = CertificatePass.Read(options.Secret.Span, context.Request.Headers.Authorization.ToString());
+            return (fingerprint is null ? null : file.FindCertificate(fingerprint), null, null);
+        }
+
+        if (file.Find(token) is { } listed)
+        {
+            return (listed, null, null);
+        }
+
+        try
+        {
+            var signedOn = await signOn.FindAsync(token, context.RequestAborted).ConfigureAwait(false);
+            return (signedOn?.For(route, isRead, TenantOf(context.Request)), signedOn, null);
+        }
+        catch (RefusedException e)
+        {
+            return (null, null, e);
+        }
     }
 
     /// <summary>
     /// Operators of tenants use the region's HTTP address, and could leave their tokens out. So if there are any, health and metrics show tenants there only with a token.
     /// The HTTP front end always sets X-Forwarded-For.
     /// </summary>
-    private Operator MonitorOf(HttpContext context) =>
-        Find(context) ?? (context.Request.Headers.ContainsKey("X-Forwarded-For") && options.Operators is { HasTenantOperators: true } ? Stranger : Anonymous);
+    private async Task<Operator> MonitorOfAsync(HttpContext context, RouteScope route)
+    {
+        var (found, _, _) = await FindAsync(context, route, isRead: true).ConfigureAwait(false);
+        var hidesTenants = context.Request.Headers.ContainsKey("X-Forwarded-For")
+            && (options.SignOn.Providers.Count > 0 || options.Operators is { HasTenantOperators: true });
+        return found ?? (hidesTenants ? Stranger : Anonymous);
+    }
 }

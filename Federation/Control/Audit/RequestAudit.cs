@@ -2,6 +2,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Federation.Control.Access;
 using Federation.Control.Http;
+using Federation.Core.SignOn;
 using Kernel;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -57,6 +58,21 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
     public void NoteRefused(HttpContext context, Caller caller, int status) =>
         Store(context.Request, caller, [.. Describe(context.Request, [])], status, isOfFederation: false);
 
+    /// <summary>Stores that a person has signed in or out, or has tried to.</summary>
+    /// <param name="signIn">The id of the sign-in; null if it was refused.</param>
+    public void NoteSignIn(HttpRequest request, ProvenIdentity person, string? signIn, int status)
+    {
+        var details = Describe("sub", person.Subject) + (signIn is null ? "" : $" {Describe("signIn", signIn)}");
+        var caller = new Caller(new(person.OperatorName, OperatorRole.Viewer) { Tenants = [] }, isSignedIn: true);
+        var at = options.Clock.Provider.GetUtcNow();
+        Store(request, caller, [details], status, isOfFederation: false);
+        LogChange(_log, at, caller.Operator.Name, request.Method, request.Path, details, status);
+    }
+
+    /// <summary>People can change their names, so their entries also have what identifies them.</summary>
+    private static string[] SubjectOf(Caller caller) =>
+        caller.SignedOn?.Identity is { } who && who.Subject != who.Name ? [Describe("sub", who.Subject)] : [];
+
     private static string Describe(string name, string text) => $"{name}=\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 
     private static IEnumerable<string> Describe(HttpRequest request, string[] parameters) => LoggedParameters.Union(parameters)
@@ -69,7 +85,7 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
     private void Store(HttpRequest request, Caller caller, string[] fields, int status, bool isOfFederation) => options.Audit?.Append(
         caller.Concerned.DefaultIfEmpty().Select(tenant => new AuditEntry(
             default, options.Region.Name, caller.Operator.Name, tenant, request.Method, request.Path.Value ?? "",
-            AuditedCommand.Join([.. ChangesOf(caller, tenant), .. fields], Limits.MaxAuditTextChars), status)),
+            AuditedCommand.Join([.. ChangesOf(caller, tenant), .. fields, .. SubjectOf(caller)], Limits.MaxAuditTextChars), status)),
         isOfFederation);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{At:u} {Operator}: {Method} {Path} {What} answered {Status}")]

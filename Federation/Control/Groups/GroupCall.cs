@@ -97,6 +97,8 @@ internal sealed class RefusedException(Refusal refusal) : Exception(refusal.Mess
 
     public static RefusedException Invalid(string message) => new(new(StatusCodes.Status400BadRequest, message));
 
+    public static RefusedException Unauthorized(string message) => new(new(StatusCodes.Status401Unauthorized, message));
+
     public static RefusedException Forbidden(string message) => new(new(StatusCodes.Status403Forbidden, message));
 
     public static RefusedException NotFound(string message) => new(new(StatusCodes.Status404NotFound, message));

@@ -38,6 +38,8 @@ public sealed class RegionHttp : IAsyncDisposable
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = typeof(RegionHttp).Assembly.GetName().Name });
         builder.Services.AddRouting();
         builder.Services.AddSingleton(options.Loggers);
+        builder.Services.AddSingleton(_ => new SignOn.SingleSignOn(
+            options.SignOn, options.Control.Tenants.Ledger, options.Clock, options.Loggers.CreateLogger("control")));
         builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = StopPatience);
         builder.Services.Configure<JsonOptions>(json =>
         {
@@ -49,6 +51,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, DrillJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, SignOnJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, TenantMoveJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, RestoreJson.Default);
@@ -77,8 +80,11 @@ public sealed class RegionHttp : IAsyncDisposable
         app.Use((context, next) => WhyNotFromThisPage(context.Request, options.TrustedHosts) is { } why ? Problems.WriteAsync(context, StatusCodes.Status403Forbidden, why) : next(context));
         app.UseRouting();
         app.Use(Problems.CatchAsync);
-        app.Use(new Access.OperatorCheck(options).HandleAsync);
+        var signOn = app.Services.GetRequiredService<SignOn.SingleSignOn>();
+        app.Use(new Access.OperatorCheck(options, signOn).HandleAsync);
         app.Use(new PlacementWarnings(options.Control.Tenants.Ledger).HandleAsync);
+        new SignOn.SignInEndpoints(options, signOn).Map(app);
+        new SignOn.SignInRuleEndpoints(options).Map(app);
         Access.AccessEndpoints.Map(app, options);
         Audit.AuditEndpoint.Map(app, options);
         HealthEndpoints.Map(app, options);

@@ -57,6 +57,9 @@ public sealed record RegionHttpOptions
     /// <summary>The operators who may use the API; null: everyone who can connect.</summary>
     public Operators? Operators { get; init; }
 
+    /// <summary>The identity providers of further operators.</summary>
+    internal SignOn.SignOnOptions SignOn { get; init; } = new([]);
+
     /// <summary>The host names that browsers may use; null: all.</summary>
     public Kernel.TrustedHosts? TrustedHosts { get; init; }
 

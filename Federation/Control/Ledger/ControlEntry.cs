@@ -33,6 +33,8 @@ internal static class ControlEntry
         ("rolesClaimed", typeof(FederationRecord.RolesClaimed)),
         ("linkProcessesChanged", typeof(FederationRecord.LinkProcessesChanged)),
         ("linkLimitSet", typeof(FederationRecord.LinkLimitSet)),
+        ("signInRulesChanged", typeof(FederationRecord.SignInRulesChanged)),
+        ("signInsChanged", typeof(FederationRecord.SignInsChanged)),
         ("quotaChanged", typeof(FederationRecord.QuotaChanged)),
         ("settingsChanged", typeof(FederationRecord.SettingsChanged)),
         ("onboardingStarted", typeof(FederationRecord.OnboardingStarted)),
@@ -150,6 +152,8 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.RolesClaimed))]
 [JsonSerializable(typeof(FederationRecord.LinkProcessesChanged))]
 [JsonSerializable(typeof(FederationRecord.LinkLimitSet))]
+[JsonSerializable(typeof(FederationRecord.SignInRulesChanged))]
+[JsonSerializable(typeof(FederationRecord.SignInsChanged))]
 [JsonSerializable(typeof(FederationRecord.QuotaChanged))]
 [JsonSerializable(typeof(FederationRecord.SettingsChanged))]
 [JsonSerializable(typeof(FederationRecord.OnboardingStarted))]

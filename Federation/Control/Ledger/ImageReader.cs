@@ -69,6 +69,12 @@ internal static class ImageReader
                 case nameof(FederationImage.Tenants):
                     image = image with { Tenants = ReadPart(ref reader, image.Tenants) };
                     break;
+                case nameof(FederationImage.SignInRules):
+                    image = image with { SignInRules = ReadPart(ref reader, image.SignInRules) };
+                    break;
+                case nameof(FederationImage.SignIns):
+                    image = image with { SignIns = ReadPart(ref reader, image.SignIns) };
+                    break;
                 case nameof(FederationImage.LastUses):
                     image = image with { LastUses = ReadPart(ref reader, image.LastUses) };
                     break;

@@ -50,6 +50,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.PasswordImported or FederationRecord.ClientsRouted => Guarantees,
         FederationRecord.PolicySet { Policy: { Mirrors: not null } or { DataRegions: not null } } => Guarantees,
         FederationRecord.RolesClaimed => Standbys,
+        FederationRecord.SignInRulesChanged or FederationRecord.SignInsChanged => Guarantees,
         FederationRecord.OfDrill or FederationRecord.SlotReused => Guarantees,
         FederationRecord.OfEvents => Events,
         FederationRecord.ClusterAdded added when Core.Clusters.ClusterCredentials.HasTokens(added.Credentials) => Guarantees,

@@ -48,6 +48,14 @@ public sealed record FederationImage
     /// <summary>The tenants with their credentials.</summary>
     public TenantDirectory Tenants { get; init; } = TenantDirectory.Initial;
 
+    /// <summary>The rules for single sign-on, by name.</summary>
+    public ImmutableSortedDictionary<string, SignOn.SignInRule> SignInRules { get; init; } =
+        ImmutableSortedDictionary.Create<string, SignOn.SignInRule>(StringComparer.Ordinal);
+
+    /// <summary>The sign-ins of people, by id. Expired ones stay until the next one begins.</summary>
+    public ImmutableSortedDictionary<string, SignOn.OperatorSignIn> SignIns { get; init; } =
+        ImmutableSortedDictionary.Create<string, SignOn.OperatorSignIn>(StringComparer.Ordinal);
+
     /// <summary>
     /// The last days on which tenants were used, in days since the Unix epoch: by tenant/<see cref="UseKind"/>, then by principal or consumer group. They change daily, so
     /// they are not in <see cref="Tenants"/>, whose changes make gateways check all connections.

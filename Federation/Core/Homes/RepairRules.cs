@@ -26,6 +26,9 @@ public static class RepairRules
         Topics = AfterRestore(image.Topics),
         Leaving = AfterRestore(image.Leaving),
         Tenants = Drills.DrillRules.AfterRestore(Tenancy.Accounts.TenantRules.AfterRestore(Clients.ClientEpochs.AfterRestore(image))),
+
+        // Some may have been ended after the backup.
+        SignIns = image.SignIns.Clear(),
     });
 
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>

@@ -34,6 +34,7 @@ internal sealed class BridgePart : IRegionPart
             Origins = role.Origins,
             Urls = [role.Listener.Url.AbsoluteUri, (role.Https ?? role.Listener).Url.AbsoluteUri],
             Secret = context.Federation.Secret,
+            IsRevoked = pass => pass.IsRevoked(context.Ledger.Image),
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
             IsMirror = (tenant, topic) => gateway.Options.HomeOfCopy(QualifiedName.Of(tenant, ActiveActiveTopic.NameIn(context.Region, context.Ledger.Image, new(tenant), topic) ?? topic)) is not null,

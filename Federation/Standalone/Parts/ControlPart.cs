@@ -180,6 +180,10 @@ internal sealed class ControlPart : IRegionPart
         Secure = role.Api.Secure(context.Logger("control")),
         Quorum = context.Ledger as QuorumLedger,
         Operators = context.Federation.Operators,
+        SignOn = context.Federation.SignOn with
+        {
+            ConsoleUrl = context.Federation.SignOn.ConsoleUrl ?? (context.Options.Http?.Https ?? context.Options.Http?.Listener)?.Url,
+        },
         TrustedHosts = context.Federation.TrustedHosts,
         Audit = context.Federation.Audit,
         Secret = context.Federation.Secret,

@@ -6,6 +6,7 @@ using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
 using Federation.Control.Regions;
+using Federation.Control.SignOn;
 using Federation.Control.Usage;
 using Federation.Core.Health;
 using Federation.Core.Regions;
@@ -56,6 +57,9 @@ public sealed record FederationContext
 
     /// <summary>Who may use the control API; null: everybody who can connect.</summary>
     public Operators? Operators { get; init; }
+
+    /// <summary>The identity providers of operators.</summary>
+    internal SignOnOptions SignOn { get; init; } = new([]);
 
     /// <summary>The host names that browsers may use at the HTTP listeners; null: all.</summary>
     public Kernel.TrustedHosts? TrustedHosts { get; init; }

@@ -175,6 +175,9 @@ internal sealed class RegionFile
             Tls = _tls,
             OperatorsFile = operators,
             AdminToken = adminToken,
+            SignOn = SignOnReader.Read(
+                controlSection, (operators ?? adminToken) is not null || !Has("control"), needsUrl: Has("control") && !Has("http"),
+                gateway.Tokens?.Audience),
             TenantsFile = tenants,
         };
     }

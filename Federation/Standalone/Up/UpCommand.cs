@@ -64,6 +64,11 @@ internal static class UpCommand
 
     private static readonly Option<string[]> Origin = new("--origin") { Description = "Lets web pages of this origin read and write records, as http://localhost:3000. Repeatable" };
 
+    private static readonly Option<string?> SignOn = new("--sign-on")
+    {
+        Description = "YAML file with `control.sign-on` and `control.operators`, as for `fed run`. Operators then have to sign in",
+    };
+
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "More log lines" };
 
     public static ParseResult Parse(string[] args) => Build().Parse(CommandWords.WithoutComment(args), CommandWords.Parser);
@@ -72,7 +77,7 @@ internal static class UpCommand
     {
         var up = new Command("up", "Runs several regions in one process. Each has brokers, a gateway for Kafka clients, a schema registry and an HTTP address")
         {
-            Regions, Brokers, Clusters, Data, PortOffset, Flush, RoundTrip, Set, Tenants, Origin, Verbose,
+            Regions, Brokers, Clusters, Data, PortOffset, Flush, RoundTrip, Set, Tenants, Origin, SignOn, Verbose,
         };
         up.SetAction((parsed, cancel) => RunAsync(parsed, cancel));
 
@@ -99,6 +104,11 @@ internal static class UpCommand
                 DataFolder = options.DataFolder, Regions = UpRegions.Of(options), TenantsFile = options.TenantsFile,
                 MaxRoundTrip = options.Distance,
             });
+        if (process is not null && parsed.GetValue(SignOn) is { } file)
+        {
+            (process, mistakes) = SignOnReader.Read(file, Environment.GetEnvironmentVariables(), process);
+        }
+
         if (process is null)
         {
             await Console.Error.WriteLineAsync($"fed up: {string.Join("; ", mistakes)}").ConfigureAwait(false);
@@ -109,7 +119,9 @@ internal static class UpCommand
         var warning = missing.Length == 0 ? "" : $"{Environment.NewLine}warning: a part of this federation is not started: use {missing}";
         return await ServeCommand.RunAsync(
             "fed up",
-            process with { IsDemo = true },
+
+            // The routes that stop regions ask for no token.
+            process with { IsDemo = parsed.GetValue(SignOn) is null },
             parsed.GetValue(Verbose),
             ready => $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops"
                 + $"{Environment.NewLine}console: {UpRegions.ConsoleUrl(options)}",
@@ -137,6 +149,12 @@ internal static class UpCommand
         if (string.IsNullOrWhiteSpace(parsed.GetValue(Data)))
         {
             wrong = "--data takes a folder";
+            return null;
+        }
+
+        if (parsed.GetValue(SignOn) is "")
+        {
+            wrong = "--sign-on takes a file";
             return null;
         }
 

@@ -10,7 +10,17 @@ namespace Protocol.Contracts.Control;
 /// <param name="IsSignedIn">False if the region asks for no token.</param>
 /// <param name="Records">Which <see cref="RecordPassResource"/> the operator gets: write, read, with-reason (it also writes), or none.</param>
 /// <param name="Principal">The principal of these passes in the tenants' ACLs, without "User:".</param>
-public sealed record OperatorResource(string Name, string Role, string[]? Tenants, bool IsSignedIn, string Records, string Principal);
+public sealed record OperatorResource(string Name, string Role, string[]? Tenants, bool IsSignedIn, string Records, string Principal)
+{
+    /// <summary>The id of the sign-in; absent unless a person has used single sign-on.</summary>
+    public string? SignIn { get; init; }
+
+    /// <summary>If rules give several roles: the tenants with the role admin. The other members then describe the role viewer.</summary>
+    public string[]? AdminOf { get; init; }
+
+    /// <summary>If rules give several roles: the tenants whose records the operator may only read.</summary>
+    public string[]? ViewerOf { get; init; }
+}
 
 /// <summary>Body of `POST /v1/tenants/{tenant}/passes`.</summary>
 /// <param name="Reason">For the audit log, which the tenant's operators see. Operators of the whole federation have to give one.</param>

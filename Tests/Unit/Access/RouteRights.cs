@@ -54,12 +54,14 @@ internal static class RouteRights
         [Right.Public] =
         [
             "GET /health", "GET /health/live", "GET /health/ready", "GET /kafka", "GET /kafka/endpoints",
+            "GET /v1/sign-on", "POST /v1/sign-on/{provider}/start", "POST /v1/sign-on/{provider}/finish", "POST /v1/sign-out",
         ],
         [Right.SeeFederation] =
         [
             "GET /metrics", "GET /v1/brokers", "GET /v1/cluster", "GET /v1/clusters", "GET /v1/control", "GET /v1/mirrors/limits",
             "GET /v1/brokers/{id}/settings", "GET /v1/mirrors/processes", "GET /v1/nodes", "GET /v1/regions/{region}/removal",
             "GET /v1/tenant-moves", "GET /v1/tenants/{tenant}/regions/{region}/removal", "GET /v1/tenants/{tenant}/removal",
+            "GET /v1/sign-ins", "GET /v1/sign-in-rules",
         ],
         [Right.ChangeFederation] =
         [
@@ -72,6 +74,7 @@ internal static class RouteRights
             "POST /v1/tenants/{tenant}/policies", "POST /v1/tenants/{tenant}/refuse-writes",
             "DELETE /v1/tenants/{tenant}/regions/{region}", "POST /v1/tenants/{tenant}/regions/{region}",
             "POST /v1/tenants/{tenant}/resume", "POST /v1/tenants/{tenant}/suspend",
+            "POST /v1/sign-ins/end", "POST /v1/sign-in-rules", "DELETE /v1/sign-in-rules/{name}",
         ],
         [Right.SeeTenant] =
         [

@@ -14,7 +14,12 @@ public sealed class TenantScopeTests(OperatorWorld world)
     public void Every_route_declares_its_scope()
     {
         Assert.Empty(world.Routes.Where(static route => route.Metadata.GetMetadata<RouteScope>() is null).Select(static route => route.DisplayName));
-        Assert.Equal(["GET /health", "GET /health/live", "GET /health/ready", "GET /metrics"], Named(static route => route.Scope is Scope.Everyone or Scope.Monitoring));
+        Assert.Equal(
+            [
+                "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /v1/sign-on",
+                "POST /v1/sign-on/{provider}/finish", "POST /v1/sign-on/{provider}/start", "POST /v1/sign-out",
+            ],
+            Named(static route => route.Scope is Scope.Everyone or Scope.Monitoring));
         Assert.Equal(
             [
                 "DELETE /v1/forks/{fork}", "POST /v1/clients/rules", "POST /v1/forks/{fork}/reconcile", "POST /v1/mirrors/verify",

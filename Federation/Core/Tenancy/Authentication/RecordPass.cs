@@ -2,6 +2,8 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Federation.Core.Homes;
+using Federation.Core.SignOn;
 using Federation.Core.Tenancy.Accounts;
 using Kernel;
 
@@ -19,6 +21,9 @@ public sealed record RecordPass(string Tenant, int Incarnation, string Principal
     /// <summary>The beginning of the header Authorization.</summary>
     public const string Scheme = "Pass ";
 
+    /// <summary>The id of the sign-in to which it was issued; null if the operator has none.</summary>
+    internal string? SignIn { get; init; }
+
     /// <summary>Whether a header is meant as a pass.</summary>
     public static bool IsIn(string? header) => header?.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) == true;
 
@@ -33,18 +38,23 @@ public sealed record RecordPass(string Tenant, int Incarnation, string Principal
 
         var parts = Encoding.UTF8.GetString(Base64Url.DecodeFromChars(content)).Split(' ');
         var pass = new RecordPass(parts[0], int.Parse(parts[1], CultureInfo.InvariantCulture), parts[2], parts[3] == "write", long.Parse(parts[4], CultureInfo.InvariantCulture));
-        return wallMs < pass.ExpiresMs ? pass : null;
+        return wallMs < pass.ExpiresMs ? pass with { SignIn = parts.ElementAtOrDefault(5) } : null;
     }
 
     /// <summary>The value of the header Authorization. Names have no spaces.</summary>
     public string ToHeader(ReadOnlySpan<byte> secret)
     {
-        var content = Base64Url.EncodeToString(Encoding.UTF8.GetBytes($"{Tenant} {Incarnation} {Principal} {(MayWrite ? "write" : "read")} {ExpiresMs}"));
+        var text = $"{Tenant} {Incarnation} {Principal} {(MayWrite ? "write" : "read")} {ExpiresMs} {SignIn}".TrimEnd();
+        var content = Base64Url.EncodeToString(Encoding.UTF8.GetBytes(text));
         return $"{Scheme}{content}.{ProofOf(secret, content)}";
     }
 
     /// <summary>The pass's tenant; null if another tenant has got its name.</summary>
     public TenantAccount? AccountIn(TenantDirectory tenants) => tenants.Find(Tenant) is { } account && account.Incarnation == Incarnation ? account : null;
+
+    /// <summary>Whether its sign-in was ended, or the rules no longer allow what the pass does.</summary>
+    internal bool IsRevoked(FederationImage image) => SignIn is not null
+        && !(image.SignIns.TryGetValue(SignIn, out var signIn) && new GrantedRoles(image, signIn.Identity).MayUseRecords(Tenant, MayWrite));
 
     private static string ProofOf(ReadOnlySpan<byte> secret, string content) => Convert.ToHexStringLower(HMACSHA256.HashData(secret, Encoding.UTF8.GetBytes($"record-pass/{content}")));
 }

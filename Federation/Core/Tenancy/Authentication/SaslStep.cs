@@ -16,6 +16,9 @@ public sealed record ClientIdentity(TenantId Tenant, string Principal, string? C
     /// <summary>The tenant's <see cref="Accounts.TenantAccount.Incarnation"/> when the client signed in.</summary>
     public int Incarnation { get; init; }
 
+    /// <summary>The operator's pass, if it ends with a sign-in.</summary>
+    internal RecordPass? RevocablePass { get; init; }
+
     /// <summary>Whether the client may send no more requests: its session has expired, or <see cref="IsRevoked"/>.</summary>
     public bool HasEnded(SignInContext context) => context.WallMs >= ExpiresAtMs || IsRevoked(context);
 
@@ -25,6 +28,11 @@ public sealed record ClientIdentity(TenantId Tenant, string Principal, string? C
         if (context.Directory.Find(Tenant.Name) is not { } account || account.Incarnation != Incarnation || account.WhyRefused(context.Region) is not null)
         {
             return true;
+        }
+
+        if (RevocablePass is { } pass)
+        {
+            return pass.IsRevoked(context.Image);
         }
 
         return Credential is not null

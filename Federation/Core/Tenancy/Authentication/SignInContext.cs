@@ -26,11 +26,17 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     /// <summary>The tenant that the listener or its host name implies; null: user names begin with their tenant.</summary>
     internal string? Tenant { get; init; }
 
+    /// <summary>The ledger, for the sign-ins to which passes belong.</summary>
+    internal Homes.FederationImage Image { get; init; } = Homes.FederationImage.Empty;
+
     /// <summary>The error message for an unknown user and for a wrong password alike.</summary>
     public const string WrongCredentials = "Authentication failed: invalid user name or password";
 
     /// <summary>The error message for a <see cref="RecordPass"/> that is not valid.</summary>
     public const string WrongPass = "the pass has expired, or it is not one of this federation; POST /v1/tenants/TENANT/passes returns a new one";
+
+    /// <summary>The error message for a <see cref="RecordPass"/> that was valid.</summary>
+    public const string RevokedPass = "the sign-in of this pass was ended, or has lost its role for the tenant";
 
     /// <summary>The user's SCRAM keys, and the previous ones while they are still valid after a rotation. For an unknown user, generated keys.</summary>
     internal (ScramKeys Keys, ScramKeys? Previous) ScramKeysOf(Credential? credential, string userName, HashAlgorithmName hash)
@@ -81,10 +87,23 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     }
 
     /// <summary>Checks whether an operator with a <see cref="RecordPass"/> may connect in this region.</summary>
-    public SaslStep AdmitPass(string header) =>
-        RecordPass.Read(Secret.Span, header, WallMs) is not { } pass || pass.AccountIn(Directory) is not { } account ? SaslStep.Failed(WrongPass)
-        : account.WhyRefused(Region) is { } refusal ? SaslStep.Failed(refusal)
-        : SaslStep.Done(new(account.Id, pass.Principal, Credential: null, ClientIdentity.NoPassword, pass.ExpiresMs) { Incarnation = pass.Incarnation });
+    public SaslStep AdmitPass(string header)
+    {
+        if (RecordPass.Read(Secret.Span, header, WallMs) is not { } pass || pass.AccountIn(Directory) is not { } account)
+        {
+            return SaslStep.Failed(WrongPass);
+        }
+
+        if ((pass.IsRevoked(Image) ? RevokedPass : account.WhyRefused(Region)) is { } refusal)
+        {
+            return SaslStep.Failed(refusal);
+        }
+
+        return SaslStep.Done(new(account.Id, pass.Principal, Credential: null, ClientIdentity.NoPassword, pass.ExpiresMs)
+        {
+            Incarnation = pass.Incarnation, RevocablePass = pass.SignIn is null ? null : pass,
+        });
+    }
 
     /// <summary>A real user has the same salt with and without its tenant's prefix, so an unknown one needs that too.</summary>
     private string NameForUnknown(string userName) =>

@@ -1,0 +1,80 @@
+using Federation.Control.Access;
+using Federation.Control.Groups;
+using Federation.Control.Http;
+using Federation.Core.Homes;
+using Federation.Core.SignOn;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.SignOn;
+
+/// <summary>`/v1/sign-in-rules`: which claims give which roles.</summary>
+internal sealed class SignInRuleEndpoints(RegionHttpOptions options)
+{
+    private FederationImage Image => options.Control.Tenants.Ledger.Image;
+
+    private string[] Providers => [.. options.SignOn.Providers.Select(static provider => provider.Name)];
+
+    public void Map(WebApplication app)
+    {
+        app.MapMethods("/v1/sign-in-rules", Reads.Methods, () => Results.Json(
+                new SignInRuleList([.. Image.SignInRules.Values.Select(Describe)], Providers), SignOnJson.Default.SignInRuleList))
+            .Produces<SignInRuleList>().For(Scope.Federation);
+        app.MapPost("/v1/sign-in-rules", (SetSignInRulesBody body, CancellationToken cancel) =>
+        {
+            var rules = Array.ConvertAll(body.Rules ?? throw RefusedException.Invalid("`rules` is missing"), Read);
+            string[] others = body.Replace ? [.. Image.SignInRules.Keys.Except(rules.Select(static rule => rule.Name))] : [];
+            return ChangeAsync(new(rules, others), body.DryRun, cancel);
+        }).Produces<SignInRuleChanges>().AddEndpointFilter(options.Control.Access).For(Scope.Federation);
+        app.MapDelete("/v1/sign-in-rules/{name}", (string name, CancellationToken cancel) => Image.SignInRules.ContainsKey(name)
+                ? ChangeAsync(new([], [name]), isDryRun: false, cancel)
+                : throw RefusedException.NotFound($"there is no rule {name}; see `fed sign-in rule list`"))
+            .Produces<SignInRuleChanges>().AddEndpointFilter(options.Control.Access).For(Scope.Federation);
+    }
+
+    private static SignInRuleResource Describe(SignInRule rule) =>
+        new(rule.Name, rule.Provider, [.. rule.Claims], rule.IsAdmin ? "admin" : "viewer", [.. rule.Tenants], rule.IsOfFederation);
+
+    private static string[] Sorted(string?[]? texts) =>
+        [.. (texts ?? []).Select(static text => text ?? "").Distinct().Order(StringComparer.Ordinal)];
+
+    private SignInRule Read(SignInRuleResource? body)
+    {
+        if (body is not { Name: { } name, Role: "admin" or "viewer" })
+        {
+            throw RefusedException.Invalid($"rule {body?.Name}: a rule needs a name, and the role admin or viewer");
+        }
+
+        if (options.SignOn.Providers.Where(one => one.Name == (body.Provider ?? one.Name)).ToList() is not [var provider])
+        {
+            throw RefusedException.Invalid(Providers.Length == 0
+                ? "this region has no identity provider; add one to `control.sign-on` first"
+                : $"rule {name}: name one of the providers {string.Join(", ", Providers)}");
+        }
+
+        var rule = new SignInRule(name, provider.Name, Sorted(body.Claims), body.Role == "admin", body.Federation, Sorted(body.Tenants));
+        return provider.Audience is null || rule.NamesSubject ? rule : throw RefusedException.Invalid(
+            $"rule {name}: a rule for pipelines needs the claim sub, because others can get tokens from {provider.Name} too");
+    }
+
+    private async Task<IResult> ChangeAsync(FederationCommand.ChangeSignInRules command, bool isDryRun, CancellationToken cancel)
+    {
+        var before = Image;
+        var reply = isDryRun
+            ? SignOnDecisions.Decide(before, command).Reply
+            : await options.Control.Tenants.Ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
+        if (reply.Error != FederationError.None)
+        {
+            throw RefusedException.Of(reply);
+        }
+
+        var changes = command.Set.Select(rule => Change(rule.Name, rule)).Concat(command.Removed.Select(name => Change(name, null)));
+        return Results.Json(
+            new SignInRuleChanges([.. changes.Where(static change => change.Before != change.After)]),
+            SignOnJson.Default.SignInRuleChanges);
+
+        SignInRuleChange Change(string name, SignInRule? after) =>
+            new(name, before.SignInRules.GetValueOrDefault(name)?.Describe(), after?.Describe());
+    }
+}

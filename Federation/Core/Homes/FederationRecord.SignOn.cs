@@ -1,0 +1,12 @@
+using Federation.Core.SignOn;
+
+namespace Federation.Core.Homes;
+
+public abstract partial record FederationRecord
+{
+    /// <summary>Rules for single sign-on were set, and those with some names were removed.</summary>
+    public sealed record SignInRulesChanged(IReadOnlyList<SignInRule> Set, IReadOnlyList<string> Removed) : FederationRecord;
+
+    /// <summary>Sign-ins have begun, and those with some ids were ended or have expired.</summary>
+    public sealed record SignInsChanged(IReadOnlyList<OperatorSignIn> Begun, IReadOnlyList<string> Ended) : FederationRecord;
+}

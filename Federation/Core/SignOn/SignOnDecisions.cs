@@ -1,0 +1,76 @@
+using Federation.Core.Homes;
+using Kernel;
+using Kernel.Machines;
+using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
+
+namespace Federation.Core.SignOn;
+
+/// <summary>The part of the ledger that has the rules and the sign-ins of single sign-on. Pure.</summary>
+internal static class SignOnDecisions
+{
+    public static Decision Decide(FederationImage image, FederationCommand.ChangeSignInRules change)
+    {
+        if (change.Set.FirstOrDefault(static rule => rule.WhyInvalid() is not null) is { } invalid)
+        {
+            return Refuse(FederationError.Invalid, $"rule {invalid.Name}: {invalid.WhyInvalid()}");
+        }
+
+        if (change.Set.CountBy(static rule => rule.Name).FirstOrDefault(static name => name.Value > 1).Key is { } repeated)
+        {
+            return Refuse(FederationError.Invalid, $"two rules have the name {repeated}");
+        }
+
+        var record = new FederationRecord.SignInRulesChanged(
+            [.. change.Set.Where(rule => image.SignInRules.GetValueOrDefault(rule.Name)?.Describe() != rule.Describe())],
+            [.. change.Removed.Where(image.SignInRules.ContainsKey)]);
+        if (Apply(image, record).SignInRules.Count > Limits.MaxSignInRules)
+        {
+            return Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxSignInRules} rules");
+        }
+
+        return record.Set.Count + record.Removed.Count == 0 ? Done() : Done(record);
+    }
+
+    /// <summary>A new sign-in also removes the expired ones, and the person's oldest if there are too many.</summary>
+    public static Decision Decide(FederationImage image, FederationCommand.BeginSignIn begin, Now now)
+    {
+        var identity = begin.SignIn.Identity;
+        if (image.SignIns.ContainsKey(begin.SignIn.Id))
+        {
+            return Done();
+        }
+
+        if (identity.ClaimChars > Limits.MaxSignInClaimChars)
+        {
+            return Refuse(
+                FederationError.Invalid,
+                $"the claims have more than {Limits.MaxSignInClaimChars} characters; let the provider send only the groups that rules use");
+        }
+
+        var isExpired = image.SignIns.Values.ToLookup(other => other.ExpiresMs <= now.WallMs);
+        var oldest = isExpired[false].Where(other => other.Identity.IsSameAs(identity))
+            .OrderByDescending(static other => other.BegunMs).Skip(Limits.MaxSignInsOfPerson - 1);
+        var record = new FederationRecord.SignInsChanged([begin.SignIn], [.. isExpired[true].Concat(oldest).Select(static old => old.Id)]);
+        var after = Apply(image, record).SignIns;
+        return after.Count > Limits.MaxSignIns || after.Values.Sum(static one => one.Identity.ClaimChars) > Limits.MaxStoredClaimChars
+            ? Refuse(FederationError.Conflict, "the federation has no room for more sign-ins; an admin can end some: `fed sign-in end`")
+            : Done(record);
+    }
+
+    public static Decision Decide(FederationImage image, FederationCommand.EndSignIns end) =>
+        end.Ids.Where(image.SignIns.ContainsKey).ToList() is [_, ..] ids ? Done(new FederationRecord.SignInsChanged([], ids)) : Done();
+
+    public static FederationImage Apply(FederationImage image, FederationRecord.SignInRulesChanged changed) => image with
+    {
+        SignInRules = image.SignInRules.RemoveRange(changed.Removed).SetItems(changed.Set.ToDictionary(static rule => rule.Name)),
+    };
+
+    public static FederationImage Apply(FederationImage image, FederationRecord.SignInsChanged changed) => image with
+    {
+        SignIns = image.SignIns.RemoveRange(changed.Ended).SetItems(changed.Begun.ToDictionary(static signIn => signIn.Id)),
+    };
+
+    private static Decision Done(params FederationRecord[] records) => new(records, new(FederationError.None));
+
+    private static Decision Refuse(FederationError error, string message) => new([], FederationReply.Refused(error, message));
+}

@@ -20,7 +20,7 @@ internal static class AccessCommands
         var (who, code) = await client.SendAsync(AccessCalls.WhoAmI(), cancel).ConfigureAwait(false);
         Output.Print(
             who, AccessJson.Default.OperatorResource, format, ["OPERATOR", "ROLE", "TENANTS", "RECORDS"],
-            [[TerminalText.Of(who.Name), who.Role, who.Tenants is null ? "all" : string.Join(',', who.Tenants), who.Records]], parsed.InvocationConfiguration.Output);
+            RolesOf(who), parsed.InvocationConfiguration.Output);
         return code;
     });
 
@@ -45,6 +45,18 @@ internal static class AccessCommands
 
             return list.Troubles.Length > 0 ? ExitCode.Partial : ExitCode.Ok;
         });
+
+    /// <summary>One row for each role. Only rules for single sign-on give several.</summary>
+    private static IEnumerable<string[]> RolesOf(OperatorResource who)
+    {
+        (string Role, string[]? Tenants, string Records)[] roles =
+        [
+            ("admin", who.AdminOf, "write"), ("viewer", who.ViewerOf, "read"),
+            (who.Role, who.Tenants?.Except([.. who.AdminOf ?? [], .. who.ViewerOf ?? []]).ToArray() ?? ["all"], who.Records),
+        ];
+        return roles.Where(static role => role.Tenants is [_, ..])
+            .Select(role => new[] { TerminalText.Of(who.Name), role.Role, string.Join(',', role.Tenants!), role.Records });
+    }
 
     private static async Task<AuditList> ReadAsync(ControlClient client, ParseResult parsed, CancellationToken cancel)
     {

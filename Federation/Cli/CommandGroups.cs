@@ -15,7 +15,7 @@ internal static partial class CommandGroups
         ("Regions and disaster recovery", ["region", "mirror", "bundle", "failover", "clients", "moves", "drill", "restore"]),
         ("Monitor and troubleshoot", ["status", "doctor", "traffic", "usage"]),
         ("Install and grow", ["init", "cert", "run", "cluster", "control", "capacity", "load"]),
-        ("Operators", ["profile", "operator", "whoami", "audit"]),
+        ("Operators", ["profile", "login", "logout", "sign-in", "operator", "whoami", "audit"]),
     ];
 
     /// <summary>Writes the library's help with its commands in groups. The library aligns and wraps them, but has no groups.</summary>

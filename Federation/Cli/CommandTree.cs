@@ -84,6 +84,7 @@ internal static class CommandTree
             CertCommand.Build(),
             Profiles.ProfileCommands.Build(),
             OperatorCommand.Build(),
+            SignOn.SignInCommands.Build(),
             AccessCommands.BuildWhoAmI(),
             AccessCommands.BuildAudit(),
             CompletionCommand.Build(),

@@ -83,8 +83,23 @@ public sealed partial class ConsoleSite(ConsoleOptions options)
 
         if (path == SignOutPath && visit.IsPost)
         {
-            visit.Cookies.RemoveAll();
-            return Redirect(response, SignInPath);
+            return await FollowAsync(visit, ProviderSignIn.SignOutAsync(visit)).ConfigureAwait(false);
+        }
+
+        if (path == ProviderSignIn.StartPath)
+        {
+            return await FollowAsync(visit, ProviderSignIn.StartAsync(visit)).ConfigureAwait(false);
+        }
+
+        if (path.StartsWith(ProviderSignIn.CallbackPrefix, StringComparison.Ordinal))
+        {
+            var provider = path[ProviderSignIn.CallbackPrefix.Length..];
+            return await FollowAsync(visit, ProviderSignIn.FinishAsync(visit, provider)).ConfigureAwait(false);
+        }
+
+        if (path == ProviderSignIn.DonePath)
+        {
+            return typeof(SignedInPage);
         }
 
         if (!await visit.IdentifyAsync(visit.Cookies.Token).ConfigureAwait(false))
@@ -140,12 +155,26 @@ public sealed partial class ConsoleSite(ConsoleOptions options)
         var token = visit.Input("token")?.Trim() ?? "";
         if (!SessionCookies.CanHold(token) || !await visit.IdentifyAsync(token).ConfigureAwait(false))
         {
-            visit.Failure = new(StatusCodes.Status403Forbidden, "no operator has this token");
+            visit.Failure = new(StatusCodes.Status403Forbidden, visit.WhyUnknown ?? "no operator has this token");
             return typeof(SignInPage);
         }
 
         visit.Cookies.KeepToken(token);
         return Redirect(visit.Context.Response, Address.WithinConsole(visit["next"]));
+    }
+
+    /// <summary>Redirects to the result of a step of <see cref="ProviderSignIn"/>, or shows why it has failed.</summary>
+    private static async Task<Type?> FollowAsync(Visit visit, Task<string> step)
+    {
+        try
+        {
+            return Redirect(visit.Context.Response, await step.ConfigureAwait(false));
+        }
+        catch (ApiException e)
+        {
+            visit.Failure = e;
+            return typeof(SignInPage);
+        }
     }
 
     private static Type? Redirect(HttpResponse response, string address)

@@ -31,6 +31,7 @@ internal static class Routes
         ["/console/drills"] = typeof(DrillsPage),
         ["/console/drill"] = typeof(DrillPage),
         ["/console/audit"] = typeof(AuditPage),
+        ["/console/sign-ins"] = typeof(SignInsPage),
 
         // The script loads these into a page.
         ["/console/part/notice"] = typeof(FederationNotice),

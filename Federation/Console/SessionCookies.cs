@@ -8,6 +8,7 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
 {
     private const string TokenName = "federation-console";
     private const string PassPrefix = "federation-pass-";
+    private const string PendingName = "federation-sign-on";
 
     // A browser stores cookies of up to 4,096 bytes, and a server takes 32 kB of headers.
     private const int MaxTokenChars = 2048;
@@ -30,7 +31,30 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
     /// <summary>Whether a text can be a token: it has to fit into a cookie, and into an HTTP header.</summary>
     public static bool CanHold(string token) => token.Length is > 0 and <= MaxTokenChars && !token.AsSpan().ContainsAnyExceptInRange(' ', '~');
 
-    public void KeepToken(string token) => context.Response.Cookies.Append(TokenName, seal.Seal(token, TokenName, time.GetUtcNow() + SessionLifetime), Options());
+    public void KeepToken(string token, DateTimeOffset? expires = null) =>
+        context.Response.Cookies.Append(TokenName, seal.Seal(token, TokenName, expires ?? time.GetUtcNow() + SessionLifetime), Options());
+
+    /// <summary>Unlike the others, this cookie has to arrive with a redirect from another site.</summary>
+    public void KeepPending(string provider, PendingSignIn pending, TimeSpan lifetime)
+    {
+        var options = Options(lifetime);
+        options.SameSite = SameSiteMode.Lax;
+        var text = $"{pending.State} {pending.Secret} {pending.Next}";
+        context.Response.Cookies.Append(PendingName, seal.Seal(text, $"{PendingName}/{provider}", time.GetUtcNow() + lifetime), options);
+    }
+
+    /// <summary>Returns the sign-in that this browser has begun, and forgets it; null unless it has this provider and state.</summary>
+    public PendingSignIn? TakePending(string provider, string? state)
+    {
+        var parts = seal.Open(context.Request.Cookies[PendingName], $"{PendingName}/{provider}")?.Split(' ');
+        if (parts is not [var own, var secret, var next] || own != state)
+        {
+            return null;
+        }
+
+        Remove([PendingName]);
+        return new(own, secret, next);
+    }
 
     /// <summary>The header Authorization for a tenant's records; null if the operator has no valid pass.</summary>
     public string? PassOf(OperatorResource user, string tenant) => seal.Open(context.Request.Cookies[PassPrefix + tenant], PurposeOf(user, tenant));
@@ -45,7 +69,8 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
     public void RemoveAll() => Remove(PassNames.Append(TokenName));
 
     /// <summary>A pass ends when another operator signs in, or when the operator's rights change.</summary>
-    private static string PurposeOf(OperatorResource user, string tenant) => $"{tenant} {user.Name} {user.Records} {string.Join(',', user.Tenants ?? [])}";
+    private static string PurposeOf(OperatorResource user, string tenant) =>
+        $"{tenant} {user.Name} {user.Records} {string.Join(',', user.Tenants ?? [])}{user.SignIn}{user.AdminOf?.Contains(tenant)}";
 
     private void Remove(IEnumerable<string> names)
     {

@@ -10,6 +10,8 @@ namespace Federation.WebConsole;
 /// <summary>One request of a browser: its parameters, its user, and the APIs as that user may call them. Members throw <see cref="ApiException"/>.</summary>
 internal sealed class Visit(HttpContext context, ConsoleOptions options, SessionCookies cookies) : IServiceProvider
 {
+    private Dictionary<string, string?> _prefilled = [];
+
     public HttpContext Context => context;
 
     public SessionCookies Cookies => cookies;
@@ -29,7 +31,13 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
     public OperatorResource? User { get; private set; }
 
     /// <summary>Pages use this only to leave out what would be refused. The APIs decide.</summary>
-    public bool MayChange => User is { Role: "admin" };
+    public bool MayChange => MayChangeTenant(this["tenant"]);
+
+    /// <summary>Whether the user is an admin of the whole federation.</summary>
+    public bool MayChangeFederation => User is { Role: "admin", Tenants: null };
+
+    /// <summary>Why the control API has not recognized the user; null if it has, or was not asked.</summary>
+    public string? WhyUnknown { get; private set; }
 
     /// <summary>Whether the user is an operator of the whole federation.</summary>
     public bool SeesAll => User is { Tenants: null };
@@ -62,7 +70,13 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
     public string[] Posted(string name) => IsPost ? [.. context.Request.Form[name].OfType<string>()] : [];
 
     /// <summary>A field of the form that was sent. Before that, the address can fill it in.</summary>
-    public string? Input(string name) => IsPost ? Posted(name).FirstOrDefault() : this[name];
+    public string? Input(string name) => IsPost ? Posted(name).FirstOrDefault() : this[name] ?? _prefilled.GetValueOrDefault(name);
+
+    /// <summary>Gives fields their first values, which may be too long for an address.</summary>
+    public void Prefill(params (string Name, string? Value)[] fields) => _prefilled = fields.ToDictionary();
+
+    /// <summary>Whether the user is an admin of a tenant, or for null, of any.</summary>
+    public bool MayChangeTenant(string? tenant) => User is { Role: "admin" } || User?.AdminOf?.Any(own => own == (tenant ?? own)) == true;
 
     /// <summary>The address of this request with other values of some parameters. Null removes one.</summary>
     public string With(params (string Name, object? Value)[] changes) => context.Request.Path + QueryWith(changes);
@@ -84,6 +98,7 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
         }
         catch (ApiException e) when (e.Status == StatusCodes.Status401Unauthorized)
         {
+            WhyUnknown = e.Message;
             return false;
         }
     }

@@ -129,11 +129,11 @@ public sealed class ConsoleFederation : IAsyncDisposable
         _playwright = await Playwright.CreateAsync();
         Assertions.SetDefaultExpectTimeout((float)ConsoleTab.Limit.TotalMilliseconds);
 
-        // The browser resolves no names, so it cannot reach anything but the regions.
+        // The browser resolves no name but localhost, so it reaches only the servers of the test.
         return await _playwright.Chromium.LaunchAsync(new()
         {
             ExecutablePath = RealParts.Program("chromium"),
-            Args = ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"],
+            Args = ["--no-proxy-server", "--host-resolver-rules=MAP localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"],
         });
     }
 }

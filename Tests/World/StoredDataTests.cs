@@ -1,8 +1,10 @@
 using System.Formats.Tar;
 using System.Globalization;
 using System.IO.Compression;
+using Federation.Control.Ledger;
 using Federation.Control.Quorum;
 using Federation.Core.Homes;
+using Federation.Core.SignOn;
 using Hosting;
 using Tests.World.Harness;
 using Xunit;
@@ -108,6 +110,7 @@ public sealed class StoredDataTests
         var filled = new StoredFederation(federation);
         var asked = await (size.StartsWith("clusters", StringComparison.Ordinal) ? filled.FillClustersAsync() : filled.FillAsync());
         Assert.Equal(0, await federation.StopAsync());
+        StoreSignIn(federation);
         await federation.StartAsync();
         var cutPower = await filled.WriteToJournalAsync();
         var contents = await DescribeAsync(federation, size, asked);
@@ -124,6 +127,19 @@ public sealed class StoredDataTests
         await Run.AsyncOk("tar", ["-czf", $"{target}.tar.gz", "-C", federation.DataFolder, "."]);
         await File.WriteAllTextAsync($"{target}.txt", contents);
         TestContext.Current.TestOutputHelper?.WriteLine($"{target}.tar.gz has {new FileInfo($"{target}.tar.gz").Length} bytes");
+    }
+
+    /// <summary>Writes a rule and a sign-in into the ledger of a stopped federation. The API would need an identity provider.</summary>
+    private static void StoreSignIn(FederationProcess federation)
+    {
+        using var ledger = ControlStore.Open(Path.Combine(federation.DataFolder, "control"), Clock.System);
+        var person = new ProvenIdentity("company", "https://login.invalid", "17", "alice@example.com", ["sub=17", "groups=team"]);
+        FederationCommand[] commands =
+        [
+            new FederationCommand.ChangeSignInRules([new("team", "company", ["groups=team"], true, false, ["demo"])], []),
+            new FederationCommand.BeginSignIn(new(new('a', 64), person, "fed", Clock.System.WallMs, ExpiresMs: 4_000_000_000_000)),
+        ];
+        Assert.All(commands, command => Assert.Equal(FederationError.None, ledger.Execute(command).Error));
     }
 
     /// <summary>Keeps old records and offsets, which would otherwise expire at once.</summary>
@@ -145,6 +161,9 @@ public sealed class StoredDataTests
         if (File.Exists(Path.Combine(folder, Copies.Backup)))
         {
             var ledger = ControlRecovery.Read(Path.Combine(folder, "control"), "eu", Clock.System);
+            string[] matching = format < 14 ? [] : ["team"];
+            Assert.Equal(matching, ledger.Image.SignIns.Values.SelectMany(signIn => ledger.Image.SignInRules.Values
+                .Where(rule => rule.Claims.All(signIn.Identity.Claims.Contains)).Select(static rule => rule.Name)));
 
             // The log has the deletions of topics. Snapshots have them from format 10 on.
             ledger = format < 10 ? ledger with { Image = ledger.Image with { DeletedTopics = [] } } : ledger;

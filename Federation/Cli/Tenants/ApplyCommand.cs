@@ -16,10 +16,11 @@ internal static class ApplyCommand
         {
             Description = "Folder for new credentials, one file each, for `fed client-config`. Without it, their passwords are discarded: see `fed credential rotate`",
         };
-        return new Command("apply", "Changes tenants to match files. Sections that a file lacks stay as they are") { path, dryRun, secrets }
+        return new Command("apply", "Changes tenants and sign-in rules to match files. Sections that a file lacks stay as they are")
+            { path, dryRun, secrets }
             .Does(async (client, parsed, format, cancel) =>
             {
-                var (tenants, mistakes) = TenantFile.Read(parsed.GetValue(path)!);
+                var (tenants, mistakes, rules) = TenantFile.Read(parsed.GetValue(path)!);
                 var wishes = tenants.Select(static t => t.Wish).ToArray();
 
                 // Check all files before changing anything: one mistake in any file stops the whole command.
@@ -31,6 +32,8 @@ internal static class ApplyCommand
                     throw new CliException($"nothing was changed:\n{string.Join('\n', wrong)}", ExitCode.Usage);
                 }
 
+                var ofRules = rules is null ? [] : (await rules.ApplyAsync(client, isDryRun: true, cancel).ConfigureAwait(false)).Value;
+                plan = plan with { Changes = [.. plan.Changes, .. ofRules] };
                 if (format == Output.Table)
                 {
                     Print(plan, tenants.Count);
@@ -68,6 +71,14 @@ internal static class ApplyCommand
                     Array.ForEach(result.Warnings ?? [], client.Warnings.Enqueue);
                     await SaveAsync(result.Credentials, parsed.GetValue(secrets), cancel).ConfigureAwait(false);
                     result.Pending.Except(plan.Pending).ToList().ForEach(Output.Say);
+                }
+
+                // The rules come last, because they may take the caller's own role away.
+                if (ofRules.Length > 0)
+                {
+                    var (changes, status) = await rules!.ApplyAsync(client, isDryRun: false, cancel).ConfigureAwait(false);
+                    code = Math.Max(code, status);
+                    done.Add(new() { Changes = changes, Problems = [], Credentials = [], Pending = [] });
                 }
 
                 if (format == Output.Json)
@@ -123,10 +134,16 @@ internal static class ApplyCommand
                 { Before: null, After: null } => "",
                 _ => $": {change.Before ?? change.After}",
             };
-            Output.Line(Console.Out, $"{sign} {change.Tenant}: {change.What}{values}", colour);
+            Output.Line(Console.Out, $"{sign} {(change.Tenant is "" ? "" : $"{change.Tenant}: ")}{change.What}{values}", colour);
         }
 
-        var changed = changes.Select(static c => c.Tenant).Distinct().Count();
+        var changed = changes.Select(static c => c.Tenant).Except([""]).Count();
+        if (tenants == 0)
+        {
+            Output.Say(changes.Length == 0 ? "The rules are as described." : $"{Count(changes.Length, "rule")} to change.");
+            return;
+        }
+
         Output.Say(changes.Length == 0
             ? $"{Count(tenants, "tenant")}: {(plan.Pending.Length > 0 ? "no difference is known" : "everything is as described")}."
             : $"{changed} of {Count(tenants, "tenant")} to change: {Count(changes.Length, "difference")}.");

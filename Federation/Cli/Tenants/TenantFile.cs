@@ -1,5 +1,6 @@
 using System.Globalization;
 using Federation.Cli.Schemas;
+using Federation.Cli.SignOn;
 using Kernel;
 using Protocol.Contracts.Control;
 using YamlDotNet.Core;
@@ -34,7 +35,7 @@ internal sealed record FileMistake(string File, int Line, string Message)
 /// <summary>
 /// Reads tenants from YAML or JSON. A file may have several, separated by `---`, or be a tenants file of the schema registry. Collects all mistakes instead of stopping at the first.
 /// </summary>
-internal sealed class TenantFile
+internal sealed partial class TenantFile
 {
     private const int MaxBytes = 1024 * 1024;
     private const string PolicyValue = "a value, as in `acks: all`";
@@ -57,7 +58,7 @@ internal sealed class TenantFile
     }
 
     /// <summary>The tenants of a file, or of all files of a folder, and the mistakes. Throws <see cref="CliException"/> when there is nothing to read.</summary>
-    public static (IReadOnlyList<DescribedTenant> Tenants, IReadOnlyList<FileMistake> Mistakes) Read(string path)
+    public static (IReadOnlyList<DescribedTenant> Tenants, IReadOnlyList<FileMistake> Mistakes, DescribedRules? Rules) Read(string path)
     {
         string[] files = Directory.Exists(path)
             ? [.. Directory.GetFiles(path).Where(f => Extensions.Contains(Path.GetExtension(f).ToLowerInvariant())).Order(StringComparer.Ordinal)]
@@ -87,8 +88,8 @@ internal sealed class TenantFile
         }
 
         // An empty file is probably a mistake, for example the result of a failed export.
-        return reader._tenants.Count + reader._mistakes.Count > 0
-            ? (reader._tenants, reader._mistakes)
+        return reader._tenants.Count + reader._mistakes.Count > 0 || reader._rules is not null
+            ? (reader._tenants, reader._mistakes, reader._rules)
             : throw new CliException($"{path} describes no tenant; write for example `tenant: acme`", ExitCode.Usage);
     }
 
@@ -133,6 +134,10 @@ internal sealed class TenantFile
                             _tenants.Add(new(name, wish, new Dictionary<string, int> { [""] = line }));
                         }
                     }
+                }
+                else if (document.RootNode is YamlMappingNode rules && rules.Children.ContainsKey(DescribedRules.Key))
+                {
+                    ReadRules(rules);
                 }
                 else if (document.RootNode is YamlMappingNode tenant)
                 {

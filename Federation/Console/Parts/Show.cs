@@ -1,4 +1,5 @@
 using System.Globalization;
+using Protocol.Contracts.Control;
 
 namespace Federation.WebConsole.Parts;
 
@@ -14,6 +15,17 @@ internal static class Show
 
     /// <summary>A count with its noun, such as "1 topic" or "2 topics".</summary>
     public static string Count(long count, string noun) => $"{Count(count)} {noun}{(count == 1 ? "" : "s")}";
+
+    /// <summary>The first names of a list that may have hundreds.</summary>
+    public static string Some(string[] names) =>
+        names.Length <= 4 ? string.Join(", ", names) : $"{string.Join(", ", names[..3])} and {Count(names.Length - 3)} more";
+
+    /// <param name="tenants">Null for the whole federation.</param>
+    public static string Role(string role, string[]? tenants) => $"{role} of {(tenants is null ? "the federation" : Some(tenants))}";
+
+    public static string Roles(OperatorResource user) => user.AdminOf is [_, ..]
+        ? $"{Role("admin", user.AdminOf)}; {Role("viewer", user.Tenants is null ? null : user.ViewerOf)}"
+        : Role(user.Role, user.Tenants);
 
     public static string Bytes(double? bytes) => bytes is >= 0 ? Scaled(Math.Round(bytes.Value), ByteUnits, " ") : Unknown;
 

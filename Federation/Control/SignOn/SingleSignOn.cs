@@ -15,7 +15,7 @@ namespace Federation.Control.SignOn;
 /// </summary>
 internal sealed class SingleSignOn(SignOnOptions options, IControlLedger ledger, Clock clock, ILogger log) : IDisposable
 {
-    private const string TokenPrefix = "fed-sign-in-";
+    private const string TokenPrefix = Protocol.Contracts.Control.SignOnResult.TokenPrefix;
     private const int TokenChars = 64;
 
     /// <summary>A sign-in keeps these for later rules. Of the person's other data, the ledger gets only what rules use.</summary>

@@ -106,7 +106,8 @@ internal static class UpCommand
             });
         if (process is not null && parsed.GetValue(SignOn) is { } file)
         {
-            (process, mistakes) = SignOnReader.Read(file, Environment.GetEnvironmentVariables(), process);
+            var read = SignOnReader.Read(file, Environment.GetEnvironmentVariables(), process);
+            (process, mistakes) = read;
         }
 
         if (process is null)

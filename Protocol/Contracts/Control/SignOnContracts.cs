@@ -48,6 +48,9 @@ public sealed record SignOnFinishBody(string? Flow, string? Secret, string? Code
 /// <summary>A new sign-in, or the request to wait.</summary>
 public sealed record SignOnResult
 {
+    /// <summary>The beginning of each <see cref="Token"/>.</summary>
+    public const string TokenPrefix = "fed-sign-in-";
+
     /// <summary>The person has not confirmed the code yet.</summary>
     public const string Pending = "authorization_pending";
 

@@ -5,7 +5,9 @@ using Federation.Standalone;
 using Federation.Standalone.Parts;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
+using Protocol.Contracts.Control;
 using Tests.Unit.Bridge;
+using Tests.Unit.SignOn;
 using Up = Federation.Standalone.Up;
 
 namespace Tests.Unit.Access;
@@ -26,6 +28,7 @@ public sealed class OperatorWorld : IAsyncLifetime
     private readonly int _offset = Ports.Offset([.. new[] { 9092, 9093, 19092, 8080, 8081, 8082, 8083, 8084, 18080 }.SelectMany(static port => new[] { port, port + 100 })]);
     private readonly List<Caller> _callers = [];
     private FederationHost? _host;
+    private FakeProvider? _provider;
 
     internal IEnumerable<RouteEndpoint> Routes => _host!.Regions[0].Find<ControlPart>()!.Routes!.Endpoints.Cast<RouteEndpoint>();
 
@@ -43,7 +46,9 @@ public sealed class OperatorWorld : IAsyncLifetime
             Regions = [new("eu"), new("us")], DataFolder = _folder, PortOffset = _offset, Flush = FlushMode.Os,
             Properties = new Dictionary<string, string> { ["offsets.topic.num.partitions"] = "1" },
         });
-        _host = await FederationHost.StartAsync(new() { DataFolder = _folder, Regions = regions, OperatorsFile = file }, NullLoggerFactory.Instance, CancellationToken.None);
+        _provider = await FakeProvider.StartAsync();
+        var options = new FederationOptions { DataFolder = _folder, Regions = regions, OperatorsFile = file, SignOn = _provider.Options };
+        _host = await FederationHost.StartAsync(options, NullLoggerFactory.Instance, CancellationToken.None);
         var root = As("root");
         await Task.WhenAll(((string[])["acme", "globex"]).Select(async tenant =>
         {
@@ -58,11 +63,21 @@ public sealed class OperatorWorld : IAsyncLifetime
     {
         _callers.ForEach(static caller => caller.Dispose());
         await (_host?.DisposeAsync() ?? default);
+        await (_provider?.DisposeAsync() ?? default);
         Directory.Delete(_folder, recursive: true);
     }
 
     /// <summary>A client with an operator's token.</summary>
     internal Caller As(string name) => With($"Bearer {name}");
+
+    /// <summary>A client with a pipeline's token, and with a rule for each role. A role without a tenant is for the federation.</summary>
+    internal async Task<Caller> PipelineAsync(string name, params (string Role, string? Tenant)[] roles)
+    {
+        var rules = roles.Select(one => new SignInRuleResource(
+            $"{name}-{one.Role}", "ci", [$"sub={name}"], one.Role, one.Tenant is null ? [] : [one.Tenant], one.Tenant is null));
+        await As("root").ControlAsync("/v1/sign-in-rules", new { rules });
+        return As(_provider!.Token($"'aud':'control','sub':'{name}'"));
+    }
 
     /// <param name="region">0 for eu, 1 for us.</param>
     internal Caller With(string? authorization, int region = 0)

@@ -49,6 +49,10 @@ public sealed class RouteMatrixTests(OperatorWorld world) : IClassFixture<Operat
             callers[$"app of {tenant}"] = world.With(Caller.Basic((string)credential["username"]!, (string)credential["password"]!));
         }
 
+        // Rules for single sign-on give several roles, which have to add up to the rights of these operators.
+        callers["vera+gina"] = await world.PipelineAsync("first", ("viewer", "acme"), ("admin", "globex"));
+        callers["auditor+gina"] = await world.PipelineAsync("second", ("viewer", null), ("admin", "globex"));
+        callers["auditor+alice"] = await world.PipelineAsync("third", ("viewer", null), ("admin", "acme"));
         _cluster = await callers["app of acme"].ClusterAsync();
         await CheckAsync(TenantState.Active);
         await root.ControlAsync("/v1/tenants/acme/refuse-writes", new { });
@@ -77,6 +81,12 @@ public sealed class RouteMatrixTests(OperatorWorld world) : IClassFixture<Operat
     /// <summary>All requests are about acme. Those for records cannot name a tenant, so globex gets its own topic there.</summary>
     private static bool Has(string who, Right right, TenantState state)
     {
+        if (who.Split('+') is [var first, var second])
+        {
+            // A tenant's own operator gets the texts of dead letters, so the rules for that role apply.
+            return Has(second, right, state) || (Has(first, right, state) && (second, right) != ("alice", Right.ListRecords));
+        }
+
         var (isActive, isOpen) = (state == TenantState.Active, state != TenantState.Suspended);
         var (isWriter, isOther) = (who is "app of acme" or "pass of alice" or "pass of root", who is "app of globex" or "pass of gina");
         var isReader = isWriter || who == "pass of vera";

@@ -25,6 +25,7 @@ public sealed partial class ManualReferenceTests : IDisposable
     [
         "{ region: eu, gateway: { listeners: { clients: { security: mtls } } }, http: { listeners: { https: {}, grpc: {} } } }",
         "{ region: eu, cluster: kafka, kafka: { bootstrap: ['127.0.0.1:9092'] } }",
+        "{ region: eu, control: { sign-on: { providers: { NAME: {} } } } }",
     ];
 
     /// <summary>Settings that take a map or a list of maps, and so have no single variable.</summary>

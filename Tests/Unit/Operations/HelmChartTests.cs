@@ -45,6 +45,21 @@ public sealed class HelmChartTests : IDisposable
     }
 
     [Fact]
+    public async Task A_pod_has_the_identity_provider_with_the_secret_of_its_client()
+    {
+        var release = await HelmRelease.RenderAsync("""
+            config:
+              control:
+                sign-on:
+                  console-url: https://eu.invalid
+                  providers: {company: {issuer: "https://login.invalid", client-id: federation}}
+            secretVariables: {FED_CONTROL_SIGN_ON_PROVIDERS_COMPANY_CLIENT_SECRET: {name: sign-on, key: secret}}
+            """);
+        var signOn = (await release.CheckAsync(1, _folder)).SignOn;
+        Assert.Equal(("eu.invalid", "secret"), (signOn.ConsoleUrl!.Host, Assert.Single(signOn.Providers).Client!.Secret));
+    }
+
+    [Fact]
     public async Task The_example_of_Apache_Kafka_runs_no_broker()
     {
         var release = await HelmRelease.RenderAsync(await File.ReadAllTextAsync(Path.Combine(HelmRelease.Folder, "eu-west", "kafka.yaml")));

@@ -27,6 +27,8 @@ image:
 # With `kafka: {bootstrap: ["kafka-1:9093"]}`, the region uses Apache Kafka, and its pods run no broker.
 # With `gateway: {client-zones: {ZONE: [10.0.1.0/24]}}`, clients in these networks are served in their zone. Use the names in the nodes'
 # label topology.kubernetes.io/zone.
+# With `control: {sign-on: {console-url: URL, providers: {NAME: {issuer: URL, client-id: ID}}}}`, operators have single sign-on. Put
+# FED_CONTROL_SIGN_ON_PROVIDERS_NAME_CLIENT_SECRET into secretVariables. See docs/reference/single-sign-on.md.
 config: {}
 
 # Secret settings, by the names of their variables: {FED_EVENTS_RABBITMQ: {name: SECRET, key: KEY}}

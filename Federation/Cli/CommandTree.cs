@@ -85,6 +85,8 @@ internal static class CommandTree
             Profiles.ProfileCommands.Build(),
             OperatorCommand.Build(),
             SignOn.SignInCommands.Build(),
+            SignOn.LoginCommands.BuildLogin(),
+            SignOn.LoginCommands.BuildLogout(),
             AccessCommands.BuildWhoAmI(),
             AccessCommands.BuildAudit(),
             CompletionCommand.Build(),

@@ -146,6 +146,8 @@ internal static class Examples
         "fed cert --out certs eu-west.example us-east.example",
         "fed operator alice --role admin --file operators",
         "fed operator bob --role admin --tenant acme --file operators",
+        "fed login --url https://eu.example.com",
+        "fed login --provider company --browser",
         "fed sign-in rule set platform --claim groups=platform --role admin --federation",
         "fed sign-in rule set acme-team --provider company --claim groups=team-acme --role admin --tenants acme,acme-test",
         "fed sign-in rule delete acme-team",

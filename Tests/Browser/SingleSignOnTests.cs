@@ -162,6 +162,11 @@ public sealed partial class SingleSignOnTests : IAsyncDisposable
                 Assert.Contains($"the code {await tab.Page.Locator("code").InnerTextAsync()}", $"{login}", StringComparison.Ordinal);
                 await tab.Page.Locator("button:text-is('Continue')").ClickAsync();
             }
+            else
+            {
+                using var foreign = await Http.GetAsync($"http://127.0.0.1:{options[^1]}/callback/company?code=a&state=other");
+                Assert.Equal(HttpStatusCode.NotFound, foreign.StatusCode);
+            }
 
             await ConfirmAsync(tab, "bob");
             await tab.SeeAsync(isDevice ? "Sign-in Success" : "signed in");
@@ -186,10 +191,11 @@ public sealed partial class SingleSignOnTests : IAsyncDisposable
         await Expect(tab.Page).ToHaveURLAsync($"{Us}/console/tenants");
         Assert.All(await browser.CookiesAsync(), static cookie => Assert.InRange(cookie.Value.Length, 0, 1024));
 
-        // The console refuses a repeated code. With a copy of the browser's state, the provider does.
+        // The console refuses a repeated code, and another state. With a copy of the browser's cookie, the provider refuses the code.
         Assert.Equal(403, await tab.GoAsync(callback.Url));
         await tab.SeeAsync("This sign-in was used already");
         await browser.AddCookiesAsync([new() { Name = pending.Name, Value = pending.Value, Domain = pending.Domain, Path = pending.Path }]);
+        Assert.Equal(403, await tab.GoAsync(callback.Url.Replace("state=", "state=other", StringComparison.Ordinal)));
         Assert.Equal(401, await tab.GoAsync(callback.Url));
         await tab.SeeAsync("has refused the code, which works only once");
     }

@@ -18,6 +18,7 @@ public sealed class SignOnLedgerTests
     private const string Claims = """{"https://a.example/roles":["x",7],"realm":{"roles":["/a/b"]},"ok":true,"no":null,"sub=a":"b"}""";
 
     private static readonly SignInRule Team = new("team", "company", ["groups=team"], IsAdmin: true, IsOfFederation: false, ["demo"]);
+    private static readonly string[] Damage = ["", "\\ud800", "\"", "=", "[", "{\"\":1}", "null"];
 
     private readonly MemoryLedger _ledger = new(Clock.System);
 
@@ -28,7 +29,7 @@ public sealed class SignOnLedgerTests
 
     [Fact]
     public void A_damaged_token_has_only_claims_with_names_and_values() => Gen
-        .Select(Gen.Int[0, Claims.Length - 4], Gen.Int[0, 4], Gen.OneOfConst("", "\\ud800", "\"", "=", "[", "{\"\":1}", "null"))
+        .Select(Gen.Int[0, Claims.Length - 4], Gen.Int[0, 4], Gen.Int[0, Damage.Length - 1].Select(static at => Damage[at]))
         .Sample(static (at, removed, inserted) => IdentityProvider
             .ClaimsIn($"a.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(Claims.Remove(at, removed).Insert(at, inserted)))}.b")
             .TrueForAll(static claim => claim.Split('=', 2) is [not "", not ""]));

@@ -107,11 +107,13 @@ internal static class CommandTree
         try
         {
             words = WordsOf(ResponseFiles.Expand(args, static start => Parse(WordsOf(start))));
+            var typed = Parse(words);
+            words = new TenantNaming(typed, new(typed, configuration, variables)).Complete(words);
         }
-        catch (InvalidDataException e)
+        catch (Exception e) when (e is CliException or InvalidDataException or IOException or UnauthorizedAccessException)
         {
             await configuration.Error.WriteLineAsync($"fed: {e.Message}").ConfigureAwait(false);
-            return ExitCode.Usage;
+            return (e as CliException)?.ExitCode ?? ExitCode.Usage;
         }
 
         var parsed = Parse(words);
@@ -133,15 +135,25 @@ internal static class CommandTree
     }
 
     /// <summary>What is wrong with a command line; empty if it can run.</summary>
-    internal static IReadOnlyList<string> ErrorsIn(string[] args) => UsageErrors.Find(Parse(WordsOf(args)), WordsOf(args));
+    internal static IReadOnlyList<string> ErrorsIn(string[] args)
+    {
+        try
+        {
+            var words = new TenantNaming(Parse(WordsOf(args)), run: null).Complete(WordsOf(args));
+            return UsageErrors.Find(Parse(words), words);
+        }
+        catch (CliException e)
+        {
+            return [e.Message];
+        }
+    }
 
     /// <summary>The command as users type it, for example `fed topic create`.</summary>
     public static string PathOf(Command command) => command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{PathOf(parent)} {command.Name}" : command.Name;
 
     /// <summary>The options that a command takes, with those that all commands have.</summary>
-    public static IEnumerable<Option> OptionsOf(Command command) => command.Parents.OfType<Command>().FirstOrDefault() is { } parent
-        ? command.Options.Concat(OptionsOf(parent).Where(static option => option.Recursive))
-        : command.Options;
+    public static IEnumerable<Option> OptionsOf(Command command) => command.Options.Where(static option => !option.Hidden)
+        .Concat(command.Parents.OfType<Command>().Take(1).SelectMany(OptionsOf).Where(static option => option.Recursive));
 
     /// <summary>The HTTP address of the region in use.</summary>
     public static string UrlOf(ParseResult parsed) => Invocation.Of(parsed).Regions.Address.OriginalString;
@@ -157,7 +169,7 @@ internal static class CommandTree
     {
         lock (Parsing)
         {
-            return (_root ??= Build()).Parse(words, CommandWords.Parser);
+            return (_root ??= TenantUsages.AddOptions(Build())).Parse(words, CommandWords.Parser);
         }
     }
 

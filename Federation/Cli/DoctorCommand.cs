@@ -1,7 +1,6 @@
 using System.CommandLine;
-using System.Net.Http.Headers;
-using System.Text;
 using Federation.Cli.Records;
+using Federation.Cli.Schemas;
 using Federation.Cli.Tenants;
 using Protocol.Contracts.Control;
 
@@ -13,13 +12,10 @@ internal static class DoctorCommand
     private static readonly Option<string?> Tenant = new("--tenant") { Description = "Only what concerns this tenant" };
     private static readonly Option<bool> Check = new("--check") { Description = "End with 9 if there is a warning or a critical finding, for monitoring and scripts" };
 
-    private static readonly Option<FileInfo?> Credential = new("--credential")
-    {
-        Description = "For tenants: a file with a credential, as `fed credential create -o json` prints it (or FED_CREDENTIAL, without an operator's token)",
-    };
-
     public static Command Build() =>
-        new Command("doctor", "Finds what is damaged or at risk, and the usual mistakes of producers, consumers and topics, with their remedies") { Tenant, Credential, Check }
+        new Command(
+            "doctor", "Finds what is damaged or at risk, and the usual mistakes of producers, consumers and topics, with their remedies")
+            { Tenant, TenantCredential.Option, Check }
             .Runs(async (parsed, cancel) =>
             {
                 var report = await ExamineAsync(parsed, cancel).ConfigureAwait(false);
@@ -40,22 +36,20 @@ internal static class DoctorCommand
     private static async Task<DoctorReport> ExamineAsync(ParseResult parsed, CancellationToken cancel)
     {
         var (run, tenant, type) = (Invocation.Of(parsed), parsed.GetValue(Tenant), TrafficJson.Default.DoctorReport);
-        var file = parsed.GetValue(Credential) ?? (
-            !OperatorToken.IsIn(run.Variable) && run.Variable("FED_CREDENTIAL") is { Length: > 0 } named ? new FileInfo(named) : null);
-        if (file is null)
+        var isOperator = parsed.GetValue(TenantCredential.Option) is null && OperatorToken.IsIn(run.Variable);
+        if (isOperator || await TenantCredential.ReadAsync(parsed, tenant, cancel).ConfigureAwait(false) is not { } credential)
         {
             using var control = run.OpenControl();
             return (await control.SendAsync(TrafficCalls.Doctor(tenant), cancel).ConfigureAwait(false)).Value;
         }
 
-        var credential = CredentialFile.Parse(await CredentialFile.ReadTextAsync(file, cancel).ConfigureAwait(false));
-        if (tenant is not null && tenant != credential.Tenant)
-        {
-            throw new CliException($"the credential in {file.Name} is one of tenant {credential.Tenant}, not of {tenant}", ExitCode.Usage);
-        }
+        var password = RegistryAccess.Basic(
+            credential.User ?? throw new CliException($"{credential.FileName} has no password", ExitCode.Usage));
 
-        var password = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{credential.Username}:{credential.Password}")));
-        using var client = run.OpenControl(password, credential.Ca);
+        // The address of a registry begins with that of its region.
+        using var client = run.NamedUrl is null && credential.RegistryIn(null)?.Split($"{RegistryAccess.AtRegion}/") is [var region, _]
+            ? new ControlClient(HttpAddress.Parse(region), password, credential.Authority, run.Variable)
+            : run.OpenControl(password, credential.Authority);
         return (await client.SendAsync(ControlCall.Get($"/kafka/doctor", type), cancel).ConfigureAwait(false)).Value;
     }
 

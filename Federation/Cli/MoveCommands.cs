@@ -9,6 +9,11 @@ internal static class MoveCommands
     private static readonly Option<string?> To = new("--to") { Description = "The new home region (default: the region with the most complete mirror)", CustomParser = RegionNames.Read };
     private static readonly string[] Columns = ["TENANT", "TOPIC", "FROM", "TO", "STATE", "TOOK", "MISSING"];
 
+    private static readonly Option<string?> OnlyTenant = new("--tenant")
+    {
+        Description = "Only this tenant's topics and clients (default: all tenants, also with a default tenant)",
+    };
+
     private static readonly Option<bool> WithClients = new("--clients")
     {
         Description = "Also send the region's running applications to other regions, until `fed clients switch --back --from REGION`",
@@ -67,7 +72,7 @@ internal static class MoveCommands
         var region = new Argument<string>("region") { Description = "The region to move all homes out of", CustomParser = RegionNames.Read };
         return new Command(
             "drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay")
-            { region, To, WithClients }.WithMoveOptions()
+            { region, To, OnlyTenant, WithClients }.WithMoveOptions()
             .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
                 parsed,
@@ -87,7 +92,7 @@ internal static class MoveCommands
         };
         return new Command("failover", "Makes other regions the home of a lost region's topics. A region that still answers hands them over without loss.")
             {
-                region, cluster, To, acceptLoss, WithClients, PlanCommand.Build(),
+                region, cluster, To, acceptLoss, OnlyTenant, WithClients, PlanCommand.Build(),
             }
             .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
@@ -147,9 +152,17 @@ internal static class MoveCommands
             });
     }
 
-    private static Task<int> LeaveAsync(ControlClient client, ParseResult parsed, MoveBody body, string format, CancellationToken cancel) =>
-        parsed.GetValue(WithClients)
+    private static Task<int> LeaveAsync(ControlClient client, ParseResult parsed, MoveBody body, string format, CancellationToken cancel)
+    {
+        body = body with { Tenant = parsed.GetValue(OnlyTenant) };
+        if (body is { Tenant: not null, Cluster: not null })
+        {
+            throw new CliException("a tenant is on one cluster of a region: use --tenant or --cluster", ExitCode.Usage);
+        }
+
+        return parsed.GetValue(WithClients)
             ? Clients.SwitchRun.WithHomesAsync(client, body, parsed, format, cancel) : MoveAsync(client, body, format, cancel);
+    }
 
     /// <summary>The region may be lost, or the request may time out, after some homes have moved.</summary>
     private static async Task<ControlAnswer<MoveList>> BeginAsync(ControlClient client, MoveBody body, CancellationToken cancel)

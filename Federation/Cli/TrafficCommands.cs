@@ -20,9 +20,7 @@ internal static class TrafficCommands
             if (parsed.GetValue(topic) is { } name)
             {
                 var (whose, own) = name.Split('/', 2) is [var prefix, var rest] ? (prefix, rest) : (parsed.GetValue(tenant), name);
-                return whose != (parsed.GetValue(tenant) ?? whose)
-                    ? throw new CliException($"{name} and --tenant name different tenants", ExitCode.Usage)
-                    : await ShowTopicAsync(client, parsed, own, whose, cancel).ConfigureAwait(false);
+                return await ShowTopicAsync(client, parsed, own, whose, cancel).ConfigureAwait(false);
             }
 
             var (list, _) = await client.SendAsync(TrafficCalls.Topics(parsed.GetValue(tenant), parsed.GetValue(limit)), cancel)

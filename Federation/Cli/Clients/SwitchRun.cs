@@ -20,6 +20,7 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
         var body = new ClientRuleBody("switch")
         {
             From = move.From, Cluster = move.Cluster, To = move.To, Force = move.Failover, SkipUnreachable = move.AcceptLoss,
+            Tenant = move.Tenant,
         };
         var run = new SwitchRun(client, body, parsed, format: null);
         if (!move.Failover)

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Globalization;
-using Confluent.Kafka;
-using Confluent.Kafka.Admin;
+using Kernel.Search;
 using SchemaRegistry.Serdes;
 
 namespace Federation.Cli.Records;
@@ -13,13 +11,13 @@ internal static class ConsumeCommand
 
     private static readonly Option<string> From = new("--from")
     {
-        Description = "start, end, an offset, -N for the last N records of each partition, an age such as 10m, or a time such as 2026-01-31T10:00Z",
+        Description = "start, end, an offset, -N for the last N records of each partition, an age such as 10m, "
+            + "a day in UTC such as 2026-01-31, or a time such as 2026-01-31T10:00Z",
         DefaultValueFactory = _ => "start",
     };
 
     private static readonly Option<bool> Follow = new("--follow") { Description = "Wait for new records, instead of stopping at the end. `--from end` does so too" };
     private static readonly Option<int?> Count = new("--count", "-n") { Description = "Stop after this many records", CustomParser = NumberOption.ReadIfSaid };
-    private static readonly Option<string?> Group = new("--group", "-g") { Description = "Read as a member of this consumer group: start at its offsets, and commit what is printed" };
     private static readonly Option<string[]> Partitions = new("--partition", "-p") { Description = "The partitions to read, repeated or separated by commas (default: all)" };
     private static readonly Option<bool> Uncommitted = new("--uncommitted") { Description = "Also read the records of open and aborted transactions" };
 
@@ -31,15 +29,30 @@ internal static class ConsumeCommand
 
     private static readonly Option<string> Dates = new Option<string>("--dates")
     {
-        Description = "Avro's dates and times: iso (default in a terminal, and in the format text) or number",
+        Description = "Avro's dates and times: iso (default in a terminal, in the format text, and with --where) or number",
     }.OneOf(["iso", "number"]);
+
+    private static readonly Option<string?> Where = new("--where")
+    {
+        Description = "Only the records that match a search, as in the console: value.cents > 100 and not key = test",
+    };
+
+    private static readonly Option<bool> AllRegions = new("--all-regions")
+    {
+        Description = "For an active-active topic: read what all regions have written, instead of only the connected one",
+    };
+
+    public static Option<string?> Group { get; } = new("--group", "-g")
+    {
+        Description = "Read as a member of this consumer group: start at its offsets, and commit what is printed",
+    };
 
     public static Command Build()
     {
         Format.CompletionSources.Add(RecordPrinter.Names);
         var command = new Command("consume", "Prints the records of a topic. Those with a schema are shown as JSON")
         {
-            Topic, From, Follow, Count, Group, Partitions, Format, Dates, Uncommitted,
+            Topic, From, Follow, Count, Where, Group, Partitions, AllRegions, Format, Dates, Uncommitted,
         };
         GatewayAccess.AddTo(command);
         return command.RunsOnRecords(RunAsync);
@@ -63,21 +76,33 @@ internal static class ConsumeCommand
             throw new CliException(problem, ExitCode.Usage);
         }
 
+        if (group is not null && (parsed.GetValue(Where) is not null || parsed.GetValue(AllRegions)))
+        {
+            throw new CliException("a group reads and commits all records of one topic: leave out --where and --all-regions",
+                ExitCode.Usage);
+        }
+
+        RecordSearch? search = null;
+        if (parsed.GetValue(Where) is { } text && !RecordSearch.TryParse(text, out search, out var why))
+        {
+            throw new CliException($"--where: {why}", ExitCode.Usage);
+        }
+
         using var access = await GatewayAccess.OpenAsync(parsed, needsGateway: true, cancel).ConfigureAwait(false);
-        var plan = await PlanAsync(parsed, access, topic, from, say, cancel).ConfigureAwait(false);
-        var output = StandardOutput.Open();
-        var showsDates = parsed.GetValue(Dates) is { } dates ? dates == "iso" : isTerminal || format == RecordPrinter.Text;
-        var style = showsDates ? AvroJson.PlainWithDates : AvroJson.Plain;
-        var printer =
-            new RecordPrinter(output, format, isTerminal, topic, new(access.Schemas, topic, say, TimeProvider.System) { Style = style });
-        using var reader = new TopicReader(access, plan, output.Flush, say);
+        var follows = parsed.GetValue(Follow) || from is ReadStart.BeforeEnd(0);
+        var request = new ReadRequest(topic, from, parsed.GetValue(Partitions) ?? [], follows, parsed.GetValue(Uncommitted), group);
+
+        // A search finds the same records in a terminal, in a pipe and in the console.
+        var showsDates = parsed.GetValue(Dates) is { } dates
+            ? dates == "iso" : isTerminal || format == RecordPrinter.Text || search is not null;
+        var run = new ConsumeRun(access, StandardOutput.Open(), say)
+        {
+            Format = format, IsTerminal = isTerminal, Style = showsDates ? AvroJson.PlainWithDates : AvroJson.Plain,
+            Search = search, MaxCount = count ?? long.MaxValue, IsOfAllRegions = parsed.GetValue(AllRegions),
+        };
         try
         {
-            if (await PrintAsync(reader, printer, output, count ?? long.MaxValue, cancel).ConfigureAwait(false) == 0 && plan.Ends is not null)
-            {
-                var missing = group is not null ? $"records for this member of {group}" : from is ReadStart.First ? "records" : "such records";
-                say($"{topic} has no {missing} in {access.Place}. --follow waits for new ones");
-            }
+            await run.RunAsync(request, cancel).ConfigureAwait(false);
         }
         catch (IOException e) when (StandardOutput.IsClosed(e))
         {
@@ -86,65 +111,31 @@ internal static class ConsumeCommand
         }
 
         // Ctrl+C is the normal end of following a topic. Otherwise, the output is not complete.
-        return cancel.IsCancellationRequested && plan.Ends is not null ? throw new CliException("interrupted before the end of the topic", ExitCode.Error) : ExitCode.Ok;
+        return cancel.IsCancellationRequested && !follows
+            ? throw new CliException("interrupted before the end of the topic", ExitCode.Error)
+            : Report(run, request, access.Place, say);
     }
 
-    private static async Task<long> PrintAsync(TopicReader reader, RecordPrinter printer, Stream output, long count, CancellationToken cancel)
+    private static int Report(ConsumeRun run, ReadRequest request, string place, Action<string> say)
     {
-        long printed = 0;
-        try
+        if (run.Undecoded > 0)
         {
-            for (; printed < count && reader.Read(cancel) is { } record; printed++)
+            say($"the search is incomplete: {RecordCommands.Records(run.Undecoded)} could not be decoded");
+            return ExitCode.Partial;
+        }
+
+        if (run.Printed == 0 && !request.Follows)
+        {
+            var missing = request switch
             {
-                await printer.PrintAsync(record, cancel).ConfigureAwait(false);
-                reader.MarkPrinted();
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // It was waiting for a schema.
-        }
-        catch (CliException)
-        {
-            output.Flush();
-            throw;
+                { Group: { } group } => $"records for this member of {group}",
+                { From: ReadStart.First } when run.Search is null => "records",
+                _ => "such records",
+            };
+            var written = run.IsOneRegionOfMany ? " that were written" : "";
+            say($"{request.Topic} has no {missing}{written} in {place}. --follow waits for new ones");
         }
 
-        reader.Commit();
-        return printed;
+        return ExitCode.Ok;
     }
-
-    private static async Task<ReadPlan> PlanAsync(ParseResult parsed, GatewayAccess access, string topic, ReadStart from, Action<string> say, CancellationToken cancel)
-    {
-        using var queries = new TopicQueries(access, topic);
-        var partitions = PartitionsOf(parsed.GetValue(Partitions) ?? [], topic, queries.CountPartitions(cancel));
-        var isolation = parsed.GetValue(Uncommitted) ? IsolationLevel.ReadUncommitted : IsolationLevel.ReadCommitted;
-        var follows = parsed.GetValue(Follow) || from is ReadStart.BeforeEnd(0);
-        var firsts = await queries.OffsetsAsync(partitions, OffsetSpec.Earliest(), isolation, cancel).ConfigureAwait(false);
-        var ends = await queries.OffsetsAsync(partitions, OffsetSpec.Latest(), isolation, cancel).ConfigureAwait(false);
-        var atTime = from is ReadStart.AtTime(var time) ? await queries.OffsetsAsync(partitions, OffsetSpec.ForTimestamp(time), isolation, cancel).ConfigureAwait(false) : null;
-        var starts = partitions.ToDictionary(static partition => partition, partition => Math.Max(firsts[partition], Math.Min(ends[partition], from switch
-        {
-            ReadStart.BeforeEnd(var offsets) => ends[partition] - offsets,
-            ReadStart.AtOffset(var offset) => offset,
-            ReadStart.AtTime => atTime![partition] >= 0 ? atTime[partition] : ends[partition],
-            _ => firsts[partition],
-        })));
-        if (from is ReadStart.AtOffset(var wanted))
-        {
-            // Partitions that end before the offset have nothing to show, unless they are followed.
-            var moved = partitions.Where(partition => wanted < starts[partition] || (follows && wanted > starts[partition])).ToList();
-            moved.ForEach(partition => say($"partition {partition} has no offset {wanted}, so it is read from {starts[partition]}"));
-        }
-
-        return new(topic, starts, follows ? null : ends, isolation, parsed.GetValue(Group), from is ReadStart.BeforeEnd);
-    }
-
-    private static List<int> PartitionsOf(string[] texts, string topic, int count) => texts.Length == 0 ? [.. Enumerable.Range(0, count)] :
-    [
-        .. texts.SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries)).Select(text =>
-            !int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var partition) ? throw new CliException($"--partition {text}: a number is expected", ExitCode.Usage)
-            : partition >= count ? throw new CliException(RecordCommands.NoPartition(topic, partition, count), ExitCode.NotFound)
-            : partition).Distinct(),
-    ];
 }

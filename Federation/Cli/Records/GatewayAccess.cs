@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Confluent.Kafka;
+using Federation.Cli.Records.Passes;
 using Federation.Cli.Schemas;
 using Federation.Cli.Tenants;
 using Kernel;
@@ -11,17 +12,10 @@ namespace Federation.Cli.Records;
 /// <summary>Which gateway and which schema registry `fed produce` and `fed consume` use, and as whom.</summary>
 internal sealed class GatewayAccess : IDisposable
 {
-    private const string CredentialVariable = "FED_CREDENTIAL";
-
     private static readonly Option<string?> RegionOption = new("--region", "-r")
     {
         Description = "The region to connect to (default: the credential's default region, or the one at --url)",
         CustomParser = RegionNames.Read,
-    };
-
-    private static readonly Option<string?> Credential = new("--credential")
-    {
-        Description = $"A file with a tenant's credential, as `fed credential create -o json` or `fed tenant create` prints it (or {CredentialVariable}; default: tenant demo)",
     };
 
     private static readonly Option<string?> Bootstrap = new("--bootstrap", "-b") { Description = "host:port of gateways, instead of the region's address" };
@@ -35,23 +29,36 @@ internal sealed class GatewayAccess : IDisposable
 
     private readonly Dictionary<string, string> _overrides;
     private readonly Lazy<RegistryClient> _registry;
+    private readonly TenantCredential? _credential;
 
-    private GatewayAccess(ParseResult parsed, ClientConfig config, string? region, Dictionary<string, string> overrides)
+    private GatewayAccess(
+        ParseResult parsed, ClientConfig config, string? region, Dictionary<string, string> overrides, TenantCredential? credential,
+        OperatorPass? pass = null)
     {
         (Config, Region, Timeout, _overrides) = (config, region, TimeoutOf(parsed), overrides);
+        (Run, _credential, Place) = (Invocation.Of(parsed), credential, region ?? pass?.Address.Authority ?? config.BootstrapServers);
+        Tenant = parsed.GetValue(OperatorPass.Tenant);
+        Http = pass is null ? null : new(pass.NewHandler(), pass.Address, Timeout);
         var all = Settings(new());
-        var user = all.TryGetValue("sasl.username", out var name) ? $"{name}:{all.GetValueOrDefault("sasl.password")}" : null;
-        _registry = new(() => RegistryAccess.OpenAs(parsed, user, all.GetValueOrDefault("ssl.ca.pem") ?? ReadIfAny(all.GetValueOrDefault("ssl.ca.location"))));
+        _registry = new(() => pass?.OpenRegistry()
+            ?? RegistryAccess.OpenAs(parsed, TenantCredential.UserIn(all), TenantCredential.AuthorityIn(all),
+                credential?.RegistryIn(region)));
         Schemas = new((method, path, body, cancel) => _registry.Value.CallAsync(method, path, body, cancel), TimeProvider.System);
-
-        static string? ReadIfAny(string? file) => File.Exists(file) ? File.ReadAllText(file) : null;
     }
 
     /// <summary>Null if the user has named an address.</summary>
     public string? Region { get; }
 
     /// <summary>The region or the address, for messages.</summary>
-    public string Place => Region ?? Config.BootstrapServers;
+    public string Place { get; }
+
+    /// <summary>For an operator with a pass; null for all others, who use Kafka's protocol.</summary>
+    public RecordsClient? Http { get; }
+
+    public Invocation Run { get; }
+
+    /// <summary>The tenant that the user has named; null if there is none.</summary>
+    public string? Tenant { get; }
 
     public TimeSpan Timeout { get; }
 
@@ -62,7 +69,8 @@ internal sealed class GatewayAccess : IDisposable
 
     public static void AddTo(Command command)
     {
-        foreach (var option in new Option[] { RegionOption, Credential, Bootstrap, Properties, TimeoutOption, RegistryAccess.Address })
+        OperatorPass.AddTo(command);
+        foreach (var option in new Option[] { RegionOption, Bootstrap, Properties, TimeoutOption, RegistryAccess.Address })
         {
             command.Add(option);
         }
@@ -73,21 +81,30 @@ internal sealed class GatewayAccess : IDisposable
     public static async Task<GatewayAccess> OpenAsync(ParseResult parsed, bool needsGateway, CancellationToken cancel)
     {
         var (region, bootstrap) = (parsed.GetValue(RegionOption), parsed.GetValue(Bootstrap));
-        var overrides = SettingsIn(parsed.GetValue(Properties) ?? [], static _ => "-X takes name=value");
+        var overrides = TenantCredential.SettingsIn(parsed.GetValue(Properties) ?? [], static _ => "-X takes name=value");
         var config = new ClientConfig();
         if (region is not null && bootstrap is not null)
         {
             throw new CliException("--region and --bootstrap both say where to connect: use one of them", ExitCode.Usage);
         }
 
-        if ((parsed.GetValue(Credential) ?? Environment.GetEnvironmentVariable(CredentialVariable)) is { Length: > 0 } file)
+        var tenant = parsed.GetValue(OperatorPass.Tenant);
+        var credential = await TenantCredential.ReadAsync(parsed, tenant, cancel).ConfigureAwait(false);
+        if (credential is not null)
         {
-            var text = await CredentialFile.ReadTextAsync(new(file), cancel).ConfigureAwait(false);
-            (config, region) = ConfigIn(text, file, region, parsed.InvocationConfiguration.Error);
+            (config, region) = ConfigOf(credential, region, parsed.InvocationConfiguration.Error);
         }
-        else if (parsed.GetValue(Credential) is not null)
+        else if (tenant is not null)
         {
-            throw new CliException("--credential needs the name of a file", ExitCode.Usage);
+            if (bootstrap is not null || overrides.Count > 0 || parsed.GetResult(ConsumeCommand.Group) is not null)
+            {
+                throw new CliException(
+                    $"an operator reaches the records of {tenant} over HTTP. --bootstrap, -X and --group need --credential",
+                    ExitCode.Usage);
+            }
+
+            var pass = await OperatorPass.OpenAsync(parsed, region, isRegional: needsGateway, cancel).ConfigureAwait(false);
+            return new(parsed, config, region, overrides, credential: null, pass);
         }
         else if (bootstrap is null && needsGateway)
         {
@@ -99,7 +116,21 @@ internal sealed class GatewayAccess : IDisposable
             (config.BootstrapServers, region) = (bootstrap, null);
         }
 
-        return new(parsed, config, region, overrides);
+        return new(parsed, config, region, overrides, credential);
+    }
+
+    /// <summary>The names of the regions, as far as the user can know them.</summary>
+    public async Task<string[]> RegionsAsync(CancellationToken cancel)
+    {
+        if (_credential is not null)
+        {
+            return [.. _credential.Issued?.Bootstrap.Keys
+                ?? throw new CliException("--all-regions needs a credential in JSON, which names the regions", ExitCode.Usage)];
+        }
+
+        using var control = Run.OpenControl();
+        var (status, _) = await control.SendAsync(RegionCalls.Status(), cancel).ConfigureAwait(false);
+        return [.. status.Regions.Select(static region => region.Name)];
     }
 
     /// <summary>All settings of a client. The user's override the command's own.</summary>
@@ -117,6 +148,7 @@ internal sealed class GatewayAccess : IDisposable
 
     public void Dispose()
     {
+        Http?.Dispose();
         if (_registry.IsValueCreated)
         {
             _registry.Value.Dispose();
@@ -126,34 +158,17 @@ internal sealed class GatewayAccess : IDisposable
     private static TimeSpan TimeoutOf(ParseResult parsed) => (parsed.GetValue(TimeoutOption) ?? 60) is >= 1 and <= 86_400 and var seconds ? TimeSpan.FromSeconds(seconds)
         : throw new CliException("--timeout must be between 1s and 1d", ExitCode.Usage);
 
-    /// <summary>Reads a credential in JSON, or a configuration of librdkafka.</summary>
-    private static (ClientConfig Config, string? Region) ConfigIn(string text, string file, string? region, TextWriter messages)
+    private static (ClientConfig Config, string? Region) ConfigOf(TenantCredential credential, string? region, TextWriter messages)
     {
-        if (text.TrimStart().StartsWith('{'))
+        if (credential.Issued is { } issued)
         {
-            var credential = CredentialFile.Parse(text);
-            region = CredentialFile.RegionOf(credential, region, messages);
-            return (CredentialClients.ConfigOf(credential, region), region);
+            region = CredentialFile.RegionOf(issued, region, messages);
+            return (CredentialClients.ConfigOf(issued, region), region);
         }
 
-        const string Expected = "--credential takes what `fed credential create … -o json` prints, or a configuration for librdkafka";
-        var settings = SettingsIn(text.Split('\n'), line => $"{file}, line {line}: {Expected}");
-        return !settings.ContainsKey("bootstrap.servers") || settings.ContainsKey("sasl.jaas.config") ? throw new CliException($"{file}: {Expected}", ExitCode.Usage)
-            : region is not null ? throw new CliException($"{file} has the address of one region: for another one, use --bootstrap, or a credential in JSON", ExitCode.Usage)
-            : (new(settings), null);
-    }
-
-    /// <summary>Reads lines of name=value. The message for a wrong line never has its text, which may be a password.</summary>
-    private static Dictionary<string, string> SettingsIn(string[] lines, Func<int, string> problemAt)
-    {
-        var settings = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (index, line) in lines.Select(static line => line.Trim()).Index().Where(static line => line.Item is not ("" or ['#', ..])))
-        {
-            var parts = line.Split('=', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 }, _] pair ? pair : throw new CliException(problemAt(index + 1), ExitCode.Usage);
-            settings[parts[0]] = parts[1];
-        }
-
-        return settings;
+        return region is null ? (new(credential.Settings), null) : throw new CliException(
+            $"{credential.FileName} has the address of one region: for another one, use --bootstrap, or a credential in JSON",
+            ExitCode.Usage);
     }
 
     private static async Task<(string Bootstrap, string Region)> FindOpenListenerAsync(
@@ -169,7 +184,8 @@ internal sealed class GatewayAccess : IDisposable
             name ??= own ?? (await control.SendAsync(RegionCalls.Status().Regional(), cancel).ConfigureAwait(false)).Value.SeenFrom;
             var found = Array.Find(regions, region => region.Name == name)
                 ?? throw new CliException($"there is no region {name}{Spelling.Hint(name, [.. regions.Select(static region => region.Name)])}", ExitCode.NotFound);
-            return found.Kafka.Length > 0 ? (found.Kafka, name) : throw new CliException($"clients need a credential in region {name}: {WithCredential}", ExitCode.Usage);
+            return found.Kafka.Length > 0 ? (found.Kafka, name) : throw new CliException(
+                $"clients need a credential in region {name}: {WithCredential}. Operators use --tenant", ExitCode.Usage);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.Denied)
         {

@@ -50,7 +50,9 @@ internal static class ProduceCommand
             say($"type the records for {topic}, one on each line. {(OperatingSystem.IsWindows() ? "Ctrl+Z" : "Ctrl+D")} ends the input");
         }
 
-        using var writer = new TopicWriter(access, topic, rules.MaxBatchBytes);
+        using IRecordWriter writer = access.Http is { } http
+            ? new Passes.PassWriter(http, topic)
+            : new TopicWriter(access, topic, rules.MaxBatchBytes);
         WriteReport report;
         CliException? failure;
         using (isTyped ? null : BarOf(() => (total > 0 ? (double)writer.Written / total : null, $"{writer.Written} records written")))
@@ -103,7 +105,7 @@ internal static class ProduceCommand
     }
 
     private static async Task<(WriteReport Report, CliException? Failure)> WriteAsync(
-        IEnumerable<(TopicRecord Record, InputPlace Place)> input, TopicRules rules, TopicWriter writer, CancellationToken cancel)
+        IEnumerable<(TopicRecord Record, InputPlace Place)> input, TopicRules rules, IRecordWriter writer, CancellationToken cancel)
     {
         // Reading a pipe cannot be cancelled. So it has its own thread, which is left behind after a failure and after Ctrl+C.
         var reading = Task.Factory.StartNew(

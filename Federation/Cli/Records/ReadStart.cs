@@ -19,6 +19,11 @@ internal abstract record ReadStart
             return text.StartsWith('-') ? new BeforeEnd(-number) : new AtOffset(number);
         }
 
+        if (DateTimeOffset.TryParseExact(text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var day))
+        {
+            return new AtTime(Math.Max(0, day.ToUnixTimeMilliseconds()));
+        }
+
         try
         {
             return new AtTime(OffsetText.TimeMs(text.TrimStart('-'), now));
@@ -26,7 +31,8 @@ internal abstract record ReadStart
         catch (CliException)
         {
             throw new CliException(
-                $"--from {text}: expected start, end, an offset, -N for the last N records, an age such as 10m, or a time with its zone, such as 2026-01-31T10:00Z", ExitCode.Usage);
+                $"--from {text}: expected start, end, an offset, -N for the last N records, an age such as 10m, a day, "
+                    + "or a time with its zone, such as 2026-01-31T10:00Z", ExitCode.Usage);
         }
     }
 

@@ -16,6 +16,9 @@ internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<
 
     public AvroJson Style { get; init; } = AvroJson.Plain;
 
+    /// <summary>How many keys and values seemed to have a schema, and were not decoded.</summary>
+    public long Failures { get; private set; }
+
     /// <summary>Null if the bytes have no schema, or cannot be decoded.</summary>
     /// <param name="part">key or value.</param>
     public async ValueTask<Decoded?> DecodeAsync(TopicRecord record, string part, CancellationToken cancel)
@@ -24,6 +27,7 @@ internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<
         var data = SchemaData.Of(part == "key" ? record.Key : record.Value, header?.Value);
         if (data is null || (_failedAt is { } since && time.GetElapsedTime(since) < PauseAfterFailure))
         {
+            Failures += data is null ? 0 : 1;
             return null;
         }
 
@@ -34,6 +38,7 @@ internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<
         }
         catch (Exception e) when (e is SchemaLookupException or ConversionException)
         {
+            Failures++;
             var failure = (e as SchemaLookupException)?.Failure;
             if (failure is SchemaLookupFailure.Unavailable or SchemaLookupFailure.Denied or SchemaLookupFailure.Throttled)
             {

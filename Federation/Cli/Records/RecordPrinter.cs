@@ -25,6 +25,9 @@ internal sealed class RecordPrinter(Stream output, string format, bool isTermina
 
     public static string[] Names { get; } = [Text, Records, Value, Raw];
 
+    /// <summary>Whether the format text names the topic, because the output has several.</summary>
+    public bool ShowsTopic { get; init; }
+
     /// <summary>Why a text is neither the name of a format nor a template; null if it is.</summary>
     public static string? ProblemOf(string format)
     {
@@ -56,6 +59,7 @@ internal sealed class RecordPrinter(Stream output, string format, bool isTermina
                 break;
             case Text:
                 var headers = string.Concat(record.Headers.Select(static header => $"  {TerminalText.Of(header.Name)}={Shown(header.Value)}"));
+                Write(ShowsTopic ? $"{topic}:" : "");
                 Write($"{record.Partition}:{record.Offset}  {TimeOf(record)}  {Shown(key?.Json ?? record.Key)}  {Shown(value?.Json ?? record.Value)}{headers}\n");
                 break;
             default:

@@ -108,6 +108,19 @@ internal sealed class TopicQueries : IDisposable
         }
     }
 
+    /// <summary>The names of all topics that the client may see.</summary>
+    public string[] ListTopics()
+    {
+        try
+        {
+            return [.. _admin.GetMetadata(AnswerLimit).Topics.Select(static topic => topic.Topic)];
+        }
+        catch (KafkaException e)
+        {
+            throw KafkaErrors.Of("cannot list the topics", e.Error);
+        }
+    }
+
     public void Dispose() => _admin.Dispose();
 
     /// <summary>librdkafka's admin client keeps the leaders and their epochs for minutes, also after a broker has refused them.</summary>

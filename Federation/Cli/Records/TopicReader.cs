@@ -13,7 +13,7 @@ internal sealed record ReadPlan(string Topic, Dictionary<int, long> Starts, Dict
 /// Reads a topic with a Kafka consumer. As a member of a group, it commits only records that its owner has printed and flushed. One owner. All methods throw
 /// <see cref="CliException"/>.
 /// </summary>
-internal sealed class TopicReader : IDisposable
+internal sealed class TopicReader : IRecordReader
 {
     private static readonly TimeSpan PollTime = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan CommitInterval = TimeSpan.FromSeconds(5);
@@ -63,8 +63,9 @@ internal sealed class TopicReader : IDisposable
         _consumer.Assign(_open.Select(partition => new TopicPartitionOffset(plan.Topic, partition, plan.Starts[partition])));
     }
 
-    /// <summary>The next record; null at the end, and when it is cancelled.</summary>
-    public TopicRecord? Read(CancellationToken cancel)
+    public ValueTask<TopicRecord?> ReadAsync(CancellationToken cancel) => new(Read(cancel));
+
+    private TopicRecord? Read(CancellationToken cancel)
     {
         if (Stopwatch.GetElapsedTime(_committedAt) > CommitInterval)
         {
@@ -109,7 +110,6 @@ internal sealed class TopicReader : IDisposable
         return null;
     }
 
-    /// <summary>Says that the last record is in the output, so the group may commit it.</summary>
     public void MarkPrinted()
     {
         if (_plan.Group is not null)
@@ -118,7 +118,6 @@ internal sealed class TopicReader : IDisposable
         }
     }
 
-    /// <summary>Flushes the output, and commits what is printed.</summary>
     public void Commit()
     {
         List<TopicPartitionOffset> offsets = [.. _printed.Values];

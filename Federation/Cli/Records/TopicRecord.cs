@@ -16,4 +16,8 @@ internal sealed record TopicRecord(byte[]? Key, byte[]? Value)
     public long? Timestamp { get; init; }
 
     public IReadOnlyList<RecordHeader> Headers { get; init; } = [];
+
+    /// <summary>The size of the key, the value and the headers.</summary>
+    public long Bytes => (Key?.LongLength ?? 0) + (Value?.LongLength ?? 0)
+        + Headers.Sum(static one => one.Name.Length + (one.Value?.LongLength ?? 0));
 }

@@ -1,4 +1,6 @@
+using System.Globalization;
 using Federation.Cli.Records.Input;
+using Federation.Cli.Records.Passes;
 
 namespace Federation.Cli.Records;
 
@@ -13,6 +15,13 @@ internal sealed record TopicRules(string Topic, int Partitions, int? MaxBatchByt
     /// <summary>Throws <see cref="CliException"/>.</summary>
     public static async Task<TopicRules> FetchAsync(GatewayAccess access, string topic, CancellationToken cancel)
     {
+        if (access.Http is { } http)
+        {
+            var found = await http.GetAsync(RecordsClient.PathOf(topic), RecordsJson.Default.HttpTopic, cancel).ConfigureAwait(false);
+            var hasLimit = int.TryParse(found.Configs.GetValueOrDefault("max.message.bytes"), CultureInfo.InvariantCulture, out var limit);
+            return new(topic, found.Partitions.Length, hasLimit ? limit : null, IsCompressed: false);
+        }
+
         using var queries = new TopicQueries(access, topic);
         var isCompressed = access.Settings(new()).Any(static setting => setting is { Key: "compression.type" or "compression.codec", Value: not "none" });
         return new(topic, queries.CountPartitions(cancel), await queries.MaxBatchBytesAsync().ConfigureAwait(false), isCompressed);
@@ -32,7 +41,7 @@ internal sealed record TopicRules(string Topic, int Partitions, int? MaxBatchByt
             throw place.Error("librdkafka cannot write the timestamp 0, which it takes for the current time. Set it to 1, or remove it");
         }
 
-        var bytes = (record.Key?.LongLength ?? 0) + (record.Value?.LongLength ?? 0) + record.Headers.Sum(static header => header.Name.Length + (header.Value?.LongLength ?? 0));
+        var bytes = record.Bytes;
         if (!IsCompressed && bytes + BatchOverhead > MaxBatchBytes)
         {
             throw place.Error($"the record has {bytes} bytes, which is too large for max.message.bytes={MaxBatchBytes} of {Topic}");

@@ -4,8 +4,8 @@ using Kernel;
 
 namespace Federation.Cli.Records;
 
-/// <summary>Writes records with an idempotent Kafka producer, and counts which of them are stored. After the first failure it accepts no more. Thread-safe.</summary>
-internal sealed class TopicWriter : IDisposable
+/// <summary>Writes records with an idempotent Kafka producer.</summary>
+internal sealed class TopicWriter : IRecordWriter
 {
     private const int BatchBytes = 256 * 1024;
     private static readonly TimeSpan PollTime = TimeSpan.FromMilliseconds(20);
@@ -13,14 +13,10 @@ internal sealed class TopicWriter : IDisposable
     private readonly string _topic;
     private readonly IProducer<byte[]?, byte[]?> _producer;
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<int, WrittenPartition> _partitions = [];
+    private readonly WriteTally _tally = new();
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (InputPlace Place, Error Error)? _firstFailure;
     private Error? _cause;
-    private long _sent;
-    private long _written;
-    private long _refused;
-    private long _lastWritten;
     private bool _isClosed;
 
     /// <param name="maxBatchBytes">The topic's limit; null if it is not known.</param>
@@ -52,12 +48,10 @@ internal sealed class TopicWriter : IDisposable
         }).Build);
     }
 
-    /// <summary>Completes when a record has failed.</summary>
     public Task Failed => _failed.Task;
 
-    public long Written => Interlocked.Read(ref _written);
+    public long Written => _tally.Written;
 
-    /// <summary>Sends a record. Waits while many are not acknowledged. False if this writer accepts no more.</summary>
     public bool Write(TopicRecord record, InputPlace place)
     {
         var message = new Message<byte[]?, byte[]?>
@@ -79,13 +73,13 @@ internal sealed class TopicWriter : IDisposable
                 try
                 {
                     _producer.Produce(new TopicPartition(_topic, record.Partition ?? Partition.Any.Value), message, report => Count(place, report));
-                    _sent++;
+                    _tally.Sent++;
                     return true;
                 }
                 catch (KafkaException e) when (e.Error.Code != ErrorCode.Local_QueueFull)
                 {
-                    _sent++;
-                    _refused++;
+                    _tally.Sent++;
+                    _tally.Refused++;
                     Fail(place, e.Error);
                 }
                 catch (KafkaException)
@@ -96,8 +90,6 @@ internal sealed class TopicWriter : IDisposable
         }
     }
 
-    /// <summary>Accepts no more records, and waits for the answers to those that were sent. After Ctrl+C, it waits only a moment, because the process is about to be ended.</summary>
-    /// <returns>What is written, and the error of the first record that is not.</returns>
     public (WriteReport Report, CliException? Failure) Finish(CancellationToken cancel)
     {
         lock (_gate)
@@ -116,11 +108,7 @@ internal sealed class TopicWriter : IDisposable
 
         lock (_gate)
         {
-            var report = new WriteReport(_topic, _written, _refused, _sent - _written - _refused, [.. _partitions.Values])
-            {
-                FirstFailure = _firstFailure?.Place,
-                LastWritten = _lastWritten,
-            };
+            var report = _tally.Report(_topic, _firstFailure?.Place);
             if (_firstFailure is not var (place, error))
             {
                 return (report, null);
@@ -140,15 +128,12 @@ internal sealed class TopicWriter : IDisposable
         {
             if (report.Error.IsError)
             {
-                _refused += report.Status == PersistenceStatus.NotPersisted ? 1 : 0;
+                _tally.Refused += report.Status == PersistenceStatus.NotPersisted ? 1 : 0;
                 Fail(place, report.Error);
                 return;
             }
 
-            var (partition, offset) = (report.Partition.Value, report.Offset.Value);
-            _partitions[partition] = _partitions.TryGetValue(partition, out var known) ? known with { Records = known.Records + 1, LastOffset = offset } : new(partition, 1, offset, offset);
-            _lastWritten = Math.Max(_lastWritten, place.Number);
-            Interlocked.Increment(ref _written);
+            _tally.Add(place, report.Partition.Value, report.Offset.Value);
         }
     }
 

@@ -16,7 +16,8 @@ internal static class CheckCommand
     /// <summary>How many unchecked files a message names.</summary>
     private const int MaxNamedFiles = 5;
 
-    private static readonly string[] Levels = ["NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"];
+    public static readonly string[] Levels =
+        ["NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"];
 
     private static readonly Argument<string[]> Pairs = new("subject and file")
     {

@@ -85,6 +85,7 @@ internal sealed record ModeBody(string Mode);
 [JsonSerializable(typeof(int[]))]
 [JsonSerializable(typeof(int))]
 [JsonSerializable(typeof(SubjectRow[]))]
+[JsonSerializable(typeof(LevelRow))]
 [JsonSerializable(typeof(CheckReport))]
 [JsonSerializable(typeof(CheckManifest))]
 [JsonSerializable(typeof(DiffReport))]

@@ -22,6 +22,7 @@ internal static class SchemaCommands
         schema.Add(DiffCommand.Build());
         schema.Add(CheckCommand.Build());
         schema.Add(RegisterCommand.Build());
+        schema.Add(CompatibilityCommand.Build());
         schema.Add(DeleteCommands.Delete());
         schema.Add(DeleteCommands.Undelete());
         schema.Add(ExportCommand.Build());

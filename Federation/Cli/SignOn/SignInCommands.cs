@@ -52,7 +52,7 @@ internal static class SignInCommands
             Description = "name=value. A value may end with :* or /*. Repeatable: all must match", Required = true,
         };
         var role = new Option<string>("--role") { Description = "viewer or admin", Required = true }.OneOf("viewer", "admin");
-        var tenants = new Option<string[]>("--tenants") { Description = "The tenants for which the role is, separated by commas" };
+        var tenants = new Option<string[]>("--tenant", "--tenants") { Description = "The role's tenants, separated by commas" };
         var federation = new Option<bool>("--federation") { Description = "The role is for the whole federation instead" };
         var command = new Command("set", "Adds or replaces a rule. It also applies to existing sign-ins")
         {
@@ -64,7 +64,7 @@ internal static class SignInCommands
                 parsed.GetValue(name)!, parsed.GetValue(provider), parsed.GetValue(claims)!, parsed.GetValue(role)!,
                 [.. (parsed.GetValue(tenants) ?? []).SelectMany(static list => Choice.Split(list))], parsed.GetValue(federation));
             return rule.Federation == rule.Tenants!.Length > 0
-                ? throw new CliException("a rule needs either --tenants or --federation", ExitCode.Usage)
+                ? throw new CliException("a rule needs either --tenant or --federation", ExitCode.Usage)
                 : Print(await client.SendAsync(SignOnCalls.SetRules(new([rule])), cancel).ConfigureAwait(false), parsed);
         });
     }

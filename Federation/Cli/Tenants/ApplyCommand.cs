@@ -16,11 +16,21 @@ internal static class ApplyCommand
         {
             Description = "Folder for new credentials, one file each, for `fed client-config`. Without it, their passwords are discarded: see `fed credential rotate`",
         };
+        var only = new Option<string?>("--tenant") { Description = "Only this tenant of the files, and no sign-in rules" };
         return new Command("apply", "Changes tenants and sign-in rules to match files. Sections that a file lacks stay as they are")
-            { path, dryRun, secrets }
+            { path, only, dryRun, secrets }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var (tenants, mistakes, rules) = TenantFile.Read(parsed.GetValue(path)!);
+                if (parsed.GetValue(only) is { } name)
+                {
+                    (tenants, rules) = ([.. tenants.Where(tenant => tenant.Wish.Name == name)], null);
+                    if (tenants.Count + mistakes.Count == 0)
+                    {
+                        throw new CliException($"the files have no tenant {name}", ExitCode.NotFound);
+                    }
+                }
+
                 var wishes = tenants.Select(static t => t.Wish).ToArray();
 
                 // Check all files before changing anything: one mistake in any file stops the whole command.

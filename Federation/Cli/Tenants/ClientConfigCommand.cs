@@ -28,9 +28,10 @@ internal static class ClientConfigCommand
             Description = "The output of `fed credential create … -o json` (default: standard input)",
             Arity = ArgumentArity.ZeroOrOne,
         };
+        var tenant = new Option<string?>("--tenant") { Description = "Refuse a credential of another tenant" };
         var command = new Command("client-config", "Prints a Kafka client's configuration for a new credential")
         {
-            kind, region, standby, zone, caFile, file,
+            kind, region, standby, zone, caFile, tenant, TenantCredential.Option, file,
         };
         return command.Runs(async (parsed, cancel) =>
         {
@@ -39,12 +40,8 @@ internal static class ClientConfigCommand
                 throw new CliException($"--zone: {why}", ExitCode.Usage);
             }
 
-            if (parsed.GetValue(file) is null && !Console.IsInputRedirected)
-            {
-                throw new CliException("pass the credential: fed credential create NAME --tenant TENANT -o json | fed client-config --for java", ExitCode.Usage);
-            }
-
-            var credential = CredentialFile.Parse(await CredentialFile.ReadTextAsync(parsed.GetValue(file), cancel).ConfigureAwait(false));
+            var credential = CredentialFile.Parse(await ReadAsync(parsed, parsed.GetValue(file), cancel).ConfigureAwait(false));
+            TenantCredential.Check("the credential", credential.Tenant, parsed.GetValue(tenant));
             var chosen = CredentialFile.RegionOf(credential, parsed.GetValue(region), parsed.InvocationConfiguration.Error);
             credential = WithStandby(credential, chosen, parsed.GetValue(standby), parsed.InvocationConfiguration.Error);
             var bootstrap = credential.Bootstrap[chosen];
@@ -52,6 +49,31 @@ internal static class ClientConfigCommand
                 .ConfigureAwait(false);
             return ExitCode.Ok;
         });
+    }
+
+    /// <summary>A credential in a pipe precedes FED_CREDENTIAL.</summary>
+    private static async Task<string> ReadAsync(ParseResult parsed, FileInfo? file, CancellationToken cancel)
+    {
+        var hasOption = parsed.GetValue(TenantCredential.Option) is not null;
+        if (file is not null && hasOption)
+        {
+            throw new CliException("the argument and --credential both name a credential: use one of them", ExitCode.Usage);
+        }
+
+        if (file is null && !hasOption && Console.IsInputRedirected
+            && await CredentialFile.ReadTextAsync(null, cancel).ConfigureAwait(false) is [_, ..] piped)
+        {
+            return piped;
+        }
+
+        var named = file ?? TenantCredential.FileOf(parsed) ?? throw new CliException(
+            "pass the credential: fed credential create NAME --tenant TENANT -o json | fed client-config --for java", ExitCode.Usage);
+        if (file is null && !hasOption)
+        {
+            Invocation.Of(parsed).Say($"this is the credential in {TenantCredential.Variable}, {named}");
+        }
+
+        return await CredentialFile.ReadTextAsync(named, cancel).ConfigureAwait(false);
     }
 
     /// <summary>Applies --standby. The file may be older than the rule, and this command asks no server.</summary>

@@ -182,10 +182,18 @@ internal static class TenantCommands
     private static Command List()
     {
         var list = new Command("list", "All tenants");
+        var only = new Option<string?>("--tenant") { Description = "Only this tenant" };
+        list.Add(only);
         list.Aliases.Add("get");
         return list.Does(async (client, parsed, format, cancel) =>
         {
             var (tenants, code) = await client.SendAsync(TenantCalls.List(), cancel).ConfigureAwait(false);
+            if (parsed.GetValue(only) is { } name)
+            {
+                var found = Array.Find(tenants.Tenants, tenant => tenant.Name == name);
+                tenants = tenants with { Tenants = [found ?? throw new CliException($"there is no tenant {name}", ExitCode.NotFound)] };
+            }
+
             var hasClusters = Array.Exists(tenants.Tenants, static tenant => tenant.Clusters is not null);
             Output.Print(
                 tenants, TenantJson.Default.TenantList, format, hasClusters ? [.. Columns, "CLUSTERS"] : Columns,

@@ -84,7 +84,7 @@ internal sealed class SelfService(ControlNode control, Caller caller, string ten
         {
             throw RefusedException.Invalid(
                 $"an operator of the whole federation needs a `reason` to use the records of tenant {tenant} "
-                + "(for dead letters: --reason, or ?reason=). Its operators see it in the audit log");
+                + "(in `fed`: --reason; for dead letters also ?reason=). Its operators see it in the audit log");
         }
     }
 

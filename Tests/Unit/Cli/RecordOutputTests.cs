@@ -67,6 +67,7 @@ public sealed class RecordOutputTests
     [Theory]
     [InlineData("consume t --from 01/02/2026", "--from 01/02/2026: expected start, end, an offset")]
     [InlineData("consume t --format %x", "--format has the unknown placeholder %x")]
+    [InlineData("consume t --group g --where x", "a group reads and commits all records")]
     [InlineData("consume t --group g --from 5", "a group starts at its committed offsets")]
     [InlineData("consume ^t\u001B", "'^t\\u001B' is not the name of a topic")]
     [InlineData("consume t -b 127.0.0.1:1 -X no.such=1", "the Kafka client refuses its settings")]

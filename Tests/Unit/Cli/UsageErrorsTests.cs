@@ -11,7 +11,7 @@ public sealed class UsageErrorsTests
     [InlineData("topic delete --yess", "`fed topic delete` has no option --yess; did you mean --yes?")]
     [InlineData("topic move flights --too us", "`fed topic move` has no option --too; did you mean --to?")]
     [InlineData("topic create flights --mirror us --hom eu", "`fed topic create` has no option --hom; did you mean --home?")]
-    [InlineData("--tenant acme topic list", "write --tenant after `fed topic list`")]
+    [InlineData("--federated topic list", "write --federated after `fed topic list`")]
     [InlineData("topic creat flights", "`fed topic` has no command 'creat'; did you mean create?")]
     [InlineData("topic delete flights payments", "`fed topic delete` does not take 'payments'")]
     public void A_mistake_is_named_with_its_correction(string line, string error)

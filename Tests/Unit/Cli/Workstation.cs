@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using System.Diagnostics;
 using Federation.Cli;
 
 namespace Tests.Unit.Cli;
@@ -27,6 +28,19 @@ internal sealed class Workstation : IDisposable
         var streams = new InvocationConfiguration { Output = output, Error = errors };
         var code = await CommandTree.RunAsync([.. CommandLineParser.SplitCommandLine(line), .. more], streams, Variables.GetValueOrDefault);
         return new(code, output.ToString(), errors.ToString());
+    }
+
+    /// <summary>Runs the program itself, for commands that write bytes to standard output.</summary>
+    public Task<FedRun> RunProgramAsync(string line)
+    {
+        var program = Path.Combine(AppContext.BaseDirectory, "Federation.Cli.dll");
+        var start = new ProcessStartInfo("dotnet", [program, .. CommandLineParser.SplitCommandLine(line)]);
+        foreach (var name in start.Environment.Keys.Where(static name => name is ['F', 'E', 'D', '_', ..]).Union(Variables.Keys).ToList())
+        {
+            start.Environment[name] = Variables.GetValueOrDefault(name);
+        }
+
+        return Programs.RunAsync(start);
     }
 
     public async Task<FedRun> OkAsync(string line, params string[] more)

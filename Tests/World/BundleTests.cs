@@ -49,7 +49,9 @@ public sealed class BundleTests
         await regions["us"].KillAsync();
         await regions.FedAsync("eu", "failover", "--region", "us", "--to", "eu", "--accept-loss");
         var topics = JsonSerializer.Deserialize<TopicList>(await regions.FedAsync("eu", "topic", "list", "--federated", "-o", "json"), JsonSerializerOptions.Web)!.Topics;
-        Assert.Equal(["eu", "eu", "eu", "eu"], topics.Where(static topic => topic.Name != "_schemas").Select(static topic => topic.Home));
+        Assert.Equal(["eu", "eu", "eu"], topics.Where(static topic => topic.Name != "_schemas").Select(static topic => topic.Home));
+        var log = await regions.FedAsync("eu", "topic", "describe", "__bundle_commits.billing-");
+        Assert.Contains("\t1\teu\t", log, StringComparison.Ordinal);
         await WriteAsync(regions, "eu", "billing-changelog");
         Assert.Equal(3, Replicas.ReadAll(regions.Gateway("eu"), "billing-changelog", partitions: 1, atLeast: 3).Count);
     }

@@ -153,7 +153,8 @@ public sealed class UpgradeTests
         await Task.WhenAll(federation.Regions.Select(static region => region.StartAsync()));
         await UntilAsync("tenant moves", "done");
         await WriteAsync(offset: 1);
-        Assert.Equal(3, (await FedAsync("topic list --tenant demo")).Split("\tus\teu\t").Length - 1);
+        Assert.Equal(2, (await FedAsync("topic list --tenant demo")).Split("\tus\teu\t").Length - 1);
+        Assert.Contains("\tus\teu\t", await FedAsync("topic describe __bundle_commits.app-"), StringComparison.Ordinal);
 
         async Task WriteAsync(long offset)
         {

@@ -45,13 +45,17 @@ internal static class HomeChanges
             Preview = async () =>
             {
                 var plan = await visit.Api.GetAsync(MoveCalls.Plan(region, to));
+                plan = plan with { Topics = Array.FindAll(plan.Topics, static topic => !Show.IsCommitLog(topic.Topic)) };
                 return new($"{Show.Count(plan.Topics.Count(static topic => topic.To is not null), "topic")} of {plan.Topics.Length} would get a new home")
                 {
                     Notes = [.. plan.Unknown.Select(static unknown => $"Not known: {unknown}")],
                     Table =
                     [
                         ["Tenant", "Topic", "New home", isFailover ? "Missing records" : "Records to copy first"],
-                        .. plan.Topics.Select(static topic => new[] { topic.Tenant, topic.Topic, topic.To ?? "none", topic.To is null ? "" : Show.Count(topic.Records) }),
+                        .. plan.Topics.Select(topic => new[]
+                        {
+                            topic.Tenant, topic.Topic, topic.To ?? "none", topic.To is null && !isFailover ? "" : Show.Count(topic.Records),
+                        }),
                     ],
                 };
             },

@@ -77,8 +77,13 @@ internal sealed class SignInEndpoints(RegionHttpOptions options, SingleSignOn si
 
     private async Task<IResult> SignOutAsync(HttpRequest request, CancellationToken cancel)
     {
-        var signIn = signOn.SignInOf(OperatorCheck.BearerOf(request) ?? "")
-            ?? throw RefusedException.NotFound("the request has no token of a sign-in that still exists");
+        if (signOn.SignInOf(OperatorCheck.BearerOf(request) ?? "") is not { } signIn)
+        {
+            throw options.Control.Tenants.Ledger.Trouble is null
+                ? RefusedException.NotFound("the request has no token of a sign-in that still exists")
+                : RefusedException.Unavailable("this region does not know the sign-in, but its copy of the ledger may be outdated");
+        }
+
         var result = await EndAsync([signIn], cancel).ConfigureAwait(false);
         _audit.NoteSignIn(request, signIn.Identity, signIn.Id, StatusCodes.Status200OK);
         return result;

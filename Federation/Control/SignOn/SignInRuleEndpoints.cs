@@ -1,4 +1,5 @@
 using Federation.Control.Access;
+using Federation.Control.Audit;
 using Federation.Control.Groups;
 using Federation.Control.Http;
 using Federation.Core.Homes;
@@ -21,14 +22,14 @@ internal sealed class SignInRuleEndpoints(RegionHttpOptions options)
         app.MapMethods("/v1/sign-in-rules", Reads.Methods, () => Results.Json(
                 new SignInRuleList([.. Image.SignInRules.Values.Select(Describe)], Providers), SignOnJson.Default.SignInRuleList))
             .Produces<SignInRuleList>().For(Scope.Federation);
-        app.MapPost("/v1/sign-in-rules", (SetSignInRulesBody body, CancellationToken cancel) =>
+        app.MapPost("/v1/sign-in-rules", (HttpContext context, SetSignInRulesBody body) =>
         {
             var rules = Array.ConvertAll(body.Rules ?? throw RefusedException.Invalid("`rules` is missing"), Read);
             string[] others = body.Replace ? [.. Image.SignInRules.Keys.Except(rules.Select(static rule => rule.Name))] : [];
-            return ChangeAsync(new(rules, others), body.DryRun, cancel);
+            return ChangeAsync(context, new(rules, others), body.DryRun);
         }).Produces<SignInRuleChanges>().AddEndpointFilter(options.Control.Access).For(Scope.Federation);
-        app.MapDelete("/v1/sign-in-rules/{name}", (string name, CancellationToken cancel) => Image.SignInRules.ContainsKey(name)
-                ? ChangeAsync(new([], [name]), isDryRun: false, cancel)
+        app.MapDelete("/v1/sign-in-rules/{name}", (HttpContext context, string name) => Image.SignInRules.ContainsKey(name)
+                ? ChangeAsync(context, new([], [name]), isDryRun: false)
                 : throw RefusedException.NotFound($"there is no rule {name}; see `fed sign-in rule list`"))
             .Produces<SignInRuleChanges>().AddEndpointFilter(options.Control.Access).For(Scope.Federation);
     }
@@ -58,21 +59,24 @@ internal sealed class SignInRuleEndpoints(RegionHttpOptions options)
             $"rule {name}: a rule for pipelines needs the claim sub, because others can get tokens from {provider.Name} too");
     }
 
-    private async Task<IResult> ChangeAsync(FederationCommand.ChangeSignInRules command, bool isDryRun, CancellationToken cancel)
+    private async Task<IResult> ChangeAsync(HttpContext context, FederationCommand.ChangeSignInRules command, bool isDryRun)
     {
         var before = Image;
         var reply = isDryRun
             ? SignOnDecisions.Decide(before, command).Reply
-            : await options.Control.Tenants.Ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
+            : await options.Control.Tenants.Ledger.ExecuteAsync(command, context.RequestAborted).ConfigureAwait(false);
         if (reply.Error != FederationError.None)
         {
             throw RefusedException.Of(reply);
         }
 
-        var changes = command.Set.Select(rule => Change(rule.Name, rule)).Concat(command.Removed.Select(name => Change(name, null)));
-        return Results.Json(
-            new SignInRuleChanges([.. changes.Where(static change => change.Before != change.After)]),
-            SignOnJson.Default.SignInRuleChanges);
+        var changes = command.Set.Select(rule => Change(rule.Name, rule)).Concat(command.Removed.Select(name => Change(name, null)))
+            .Where(static change => change.Before != change.After).ToArray();
+
+        // The body lacks the removed rules, and the unchanged ones would push the others out of the audit log's entry.
+        var logged = changes.Select(static change => $"{change.Name}: {change.After ?? "deleted"}");
+        context.Features.Set(new AuditedCommand([], new { DryRun = isDryRun, Changes = logged }));
+        return Results.Json(new SignInRuleChanges(changes), SignOnJson.Default.SignInRuleChanges);
 
         SignInRuleChange Change(string name, SignInRule? after) =>
             new(name, before.SignInRules.GetValueOrDefault(name)?.Describe(), after?.Describe());

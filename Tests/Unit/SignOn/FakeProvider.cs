@@ -55,12 +55,17 @@ internal sealed class FakeProvider : IAsyncDisposable
 
     private Task AnswerAsync(HttpContext http)
     {
+        if (IsDown)
+        {
+            http.Abort();
+            return Task.CompletedTask;
+        }
+
         var form = System.Web.HttpUtility.ParseQueryString(_service.Requests.Last().Body);
         var (code, point) = (form["code"] ?? form["device_code"] ?? "", Key.ExportParameters(false).Q);
         var key = new { kty = "EC", crv = "P-256", x = Base64Url.EncodeToString(point.X), y = Base64Url.EncodeToString(point.Y) };
         (int Status, object? Body) answer = http.Request.Path.Value switch
         {
-            _ when IsDown => (503, "down"),
             "/keys" => (200, new { keys = new[] { key } }),
             "/token" => code.Contains('.', StringComparison.Ordinal)
                 ? (200, (object)new { id_token = code, access_token = "opaque" })

@@ -32,5 +32,6 @@ public sealed class SignOnApiTests(OperatorWorld world) : IClassFixture<Operator
 
         await root.ControlAsync("/v1/sign-in-rules", new SetSignInRulesBody([], Replace: true));
         (await deploy.GetAsync("/v1/nodes")).IsRefused(401, "no rule gives ci:deploy a role");
+        Assert.Contains("deploy-admin: deleted", (await root.GetAsync("/v1/audit?limit=1")).Text, StringComparison.Ordinal);
     }
 }

@@ -1,5 +1,6 @@
 using Federation.WebConsole.Api;
 using Federation.WebConsole.Pages;
+using Federation.WebConsole.Records;
 using Kernel;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.AspNetCore.Http;
@@ -113,9 +114,9 @@ public sealed partial class ConsoleSite(ConsoleOptions options)
             return Redirect(response, Address.WithinConsole(visit["next"]));
         }
 
-        if (path == UsageFile.Path)
+        if (path is UsageFile.Path or RecordDownload.Path)
         {
-            await UsageFile.ServeAsync(visit).ConfigureAwait(false);
+            await (path == UsageFile.Path ? UsageFile.ServeAsync(visit) : RecordDownload.ServeAsync(visit)).ConfigureAwait(false);
             return null;
         }
 

@@ -69,6 +69,28 @@ internal sealed class ConsoleTab : IAsyncDisposable
         await Wait.UntilAsync(() => Page.EvaluateAsync<bool>("document.readyState === 'complete'"), Limit, () => $"{link} does not load");
     }
 
+    /// <summary>Opens a form, and then does the same as <see cref="SubmitAsync"/>.</summary>
+    public async Task ChangeAsync(string link, string outcome)
+    {
+        await FollowAsync(link);
+        await SubmitAsync(outcome);
+    }
+
+    /// <summary>Types the name if the form asks for one, makes the change, and checks its outcome.</summary>
+    public async Task SubmitAsync(string outcome)
+    {
+        if (await Page.Locator(".confirm code").AllTextContentsAsync() is [var name])
+        {
+            await Page.Locator("#confirmation").FillAsync(name);
+        }
+
+        await Page.Locator("button[value=run]").ClickAsync();
+        var shown = await Page.Locator("#change > :first-child [data-focus]").InnerTextAsync();
+
+        // On a busy machine, the other region may be late. The tests wait for the effect.
+        Assert.True(new[] { outcome, "not yet made in all regions" }.Any(shown.Contains), $"{Page.Url}: {shown}");
+    }
+
     /// <summary>Waits until the page has a text.</summary>
     public Task SeeAsync(string text) => Expect(Page.Locator("body")).ToContainTextAsync(text);
 

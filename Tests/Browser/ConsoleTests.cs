@@ -6,7 +6,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Tests.Browser;
 
 /// <summary>The console in Chromium. The tests share a federation, and each has its own tenants.</summary>
-public sealed class ConsoleTests(ConsoleFederation federation) : IClassFixture<ConsoleFederation>
+public sealed partial class ConsoleTests(ConsoleFederation federation) : IClassFixture<ConsoleFederation>
 {
     /// <summary>It would add an element in text, in an attribute with either kind of quotes, in a title, and in a text area.</summary>
     private const string Markup = "\"'></title></textarea><img/src=x/onerror=alert(1)><hr/id=injected>";
@@ -301,7 +301,9 @@ public sealed class ConsoleTests(ConsoleFederation federation) : IClassFixture<C
         .. "/ /doctor /topics /groups /dead-letters /schemas /tenants /usage /brokers /failover /losses /audit".Split(' ').Select(static path => $"/console{path}"),
         .. "records traffic partitions groups settings".Split(' ').Select(tab => $"/console/topic?tenant={tenant}&topic={topic}&tab={tab}"),
         .. "overview quotas credentials acls usage".Split(' ').Select(tab => $"/console/tenant?tenant={tenant}&tab={tab}"),
-        "/console/drills",
+        .. "policies clients regions".Split(' ').Select(tab => $"/console/tenant?tenant={tenant}&tab={tab}"),
+        "/console/drills", "/console/bundles", "/console/regions", "/console/clusters", "/console/cluster?cluster=eu",
+        $"/console/topic?tenant={tenant}&topic={topic}&tab=regions",
         $"/console/record?tenant={tenant}&topic={topic}&partition=0&offset=0",
         $"/console/group?tenant={tenant}&group={Uri.EscapeDataString(group)}",
         $"/console/dead-letter-topic?tenant={tenant}&topic=dlq.{topic}",

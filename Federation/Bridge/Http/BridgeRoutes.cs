@@ -80,7 +80,8 @@ internal static class BridgeRoutes
         V2(HttpMethods.Get, Topic, "Describes a topic", typeof(TopicAnswer), MetadataRoutes.TopicAsync),
         V2(HttpMethods.Get, Topic + "/partitions", "Lists a topic's partitions", typeof(IReadOnlyList<PartitionAnswer>), MetadataRoutes.PartitionsAsync),
         V2(HttpMethods.Get, Partition, "Describes a partition", typeof(PartitionAnswer), MetadataRoutes.PartitionAsync),
-        V2(HttpMethods.Get, Partition + "/offsets", "Returns where a partition begins and ends", typeof(OffsetsAnswer), MetadataRoutes.OffsetsAsync),
+        V2(HttpMethods.Get, Partition + "/offsets", "Returns where a partition begins and ends", typeof(OffsetsAnswer),
+            MetadataRoutes.OffsetsAsync) with { Parameters = [new("isolation", "read_committed: it ends at its first open transaction")] },
         new(HttpMethods.Get, Prefix + "/doctor", "Finds the usual mistakes of the tenant's producers, groups and topics", typeof(Protocol.Contracts.Control.DoctorReport))
         {
             Serve = MetadataRoutes.DoctorAsync,

@@ -46,12 +46,14 @@ internal static class MetadataRoutes
 
     public static async Task OffsetsAsync(HttpCall call)
     {
+        var isCommitted = call.Word("isolation", "read_committed", "read_uncommitted") == "read_committed";
         await FindAsync(call).ConfigureAwait(false);
         await call.AnswerAsync(new(await AtAsync(TopicCalls.Earliest).ConfigureAwait(false), await AtAsync(TopicCalls.Latest).ConfigureAwait(false)), BridgeJson.Default.OffsetsAnswer)
             .ConfigureAwait(false);
 
         async Task<long> AtAsync(long timestampMs) => (await call.Session.AskAsync(
-            connection => connection.OffsetsAsync(call.Topic, [call.Partition!.Value], timestampMs, isCommitted: false, call.Aborted), call.Aborted).ConfigureAwait(false)).Values.Single().Offset;
+            connection => connection.OffsetsAsync(call.Topic, [call.Partition!.Value], timestampMs, isCommitted, call.Aborted),
+            call.Aborted).ConfigureAwait(false)).Values.Single().Offset;
     }
 
     public static async Task DoctorAsync(HttpCall call)

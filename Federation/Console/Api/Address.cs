@@ -34,6 +34,10 @@ internal static class Address
 
     public static string Drill(string tenant, int number) => Of($"/console/drill?tenant={tenant}&number={number}");
 
+    public static string Bundle(string tenant, string bundle) => Of($"/console/bundle?tenant={tenant}&bundle={bundle}");
+
+    public static string Cluster(string cluster) => Of($"/console/cluster?cluster={cluster}");
+
     public static string Group(string tenant, string group) => Of($"/console/group?tenant={tenant}&group={group}");
 
     public static string Record(string tenant, string topic, int partition, long offset) =>

@@ -32,7 +32,7 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
         MaxDepth = 4 * Limits.MaxConvertedDepth,
     };
 
-    private static readonly JsonSerializerOptions KafkaNames = new(ControlNames) { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
+    public static readonly JsonSerializerOptions KafkaNames = new(ControlNames) { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
     public async Task<Answer<T>> SendAsync<T>(ControlCall<T> call) => call.Problem is { } problem
         ? throw ApiException.Invalid(problem)
@@ -51,6 +51,8 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
         where T : class => OrNullAsync(GetAsync<T>(address));
 
     public Task<Answer<T>> PostAsync<T>(FormattableString address, object? body = null) => SendAsync<T>(HttpMethods.Post, address, body);
+
+    public Task<Answer<T>> PutAsync<T>(FormattableString address, object body) => SendAsync<T>(HttpMethods.Put, address, body);
 
     private static async Task<T?> OrNullAsync<T>(Task<T> reading)
         where T : class

@@ -9,6 +9,12 @@ internal sealed record SubjectVersion(string Subject, int Version, int Id, strin
 /// <summary>A schema that another one refers to.</summary>
 internal sealed record SubjectReference(string Name, string Subject, int Version);
 
+/// <summary>Answer of `POST /subjects/NAME/versions`.</summary>
+internal sealed record RegisteredSchema(int Id);
+
+/// <summary>Whether a subject would accept a schema, and why not.</summary>
+internal sealed record CompatibilityCheck([property: JsonPropertyName("is_compatible")] bool IsCompatible, string[]? Messages);
+
 /// <summary>The settings of a subject.</summary>
 internal sealed record SubjectConfig(string? CompatibilityLevel);
 

@@ -43,6 +43,10 @@ public sealed record Outcome(string Headline)
     /// <summary>Where the user continues; null for the page that the change belongs to.</summary>
     public (string Label, string Address)? Next { get; init; }
 
+    /// <param name="columns">The headings, separated by |.</param>
+    internal Outcome WithTable<T>(string columns, IEnumerable<T> rows, Func<T, object?[]> cells) =>
+        this with { Table = [columns.Split('|'), .. rows.Select(row => Array.ConvertAll(cells(row), static cell => $"{cell ?? "–"}"))] };
+
     /// <summary>The outcome of a change that may not have reached all regions.</summary>
     internal static Outcome Of<T>(Answer<T> answer, string headline, params IEnumerable<string?> notes) =>
         new(answer.IsComplete ? headline : "The change is stored, but not yet made in all regions") { IsComplete = answer.IsComplete, Notes = [.. answer.Notes, .. notes.OfType<string>()] };

@@ -24,7 +24,10 @@ internal sealed record FedCommand
         : this;
 
     /// <summary>Adds an option once for each value.</summary>
-    public FedCommand WithEach(string option, IEnumerable<string> values) => values.Aggregate(this, (command, value) => command.With(option, value));
+    public FedCommand WithEach(string option, IEnumerable<string>? values) =>
+        (values ?? []).Aggregate(this, (command, value) => command.With(option, value));
+
+    public FedCommand WithDuration(string option, long? ms) => With(option, ms is { } known ? Kernel.Durations.Text(known) : null);
 
     public FedCommand WithFlag(string option, bool isSet = true) => isSet ? this with { Options = $"{Options} {option}" } : this;
 
@@ -43,7 +46,7 @@ internal sealed record FedCommand
     }
 
     /// <summary>Whether `fed` could take a word for an option, such as -x or /h, or for the start of a comment.</summary>
-    private static bool IsAmbiguous(string word) => word is ['-' or '@', ..] or "/h" or "/?" or "#";
+    private static bool IsAmbiguous(string word) => word is ['-', _, ..] or ['@', ..] or "/h" or "/?" or "#";
 
     /// <summary>A terminal acts on control characters as soon as they are pasted, also within quotes. So they are written as escapes.</summary>
     private static string Quote(string text) =>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 
 namespace Federation.WebConsole.Changes;
 
@@ -6,6 +7,7 @@ namespace Federation.WebConsole.Changes;
 internal enum FieldKind
 {
     Text,
+    Secret,
     Area,
     Choice,
     Check,
@@ -23,6 +25,9 @@ internal sealed record Field(FieldKind Kind, string Name, string Label, string[]
 internal sealed class Form(Visit visit)
 {
     public List<Field> Fields { get; } = [];
+
+    /// <summary>The values that fields have when the form is opened, unless the address has others.</summary>
+    public Dictionary<string, string?> Presets { get; } = [];
 
     /// <summary>The first reason why the change cannot be made with these values; null if there is none.</summary>
     public string? Mistake { get; private set; }
@@ -49,20 +54,58 @@ internal sealed class Form(Visit visit)
         return text ?? name.ToUpperInvariant();
     }
 
-    public int? Number(string name, string label, string? hint = null, string? example = null)
+    public int? Number(string name, string label, string? hint = null, string? example = null) => Number<int>(name, label, hint, example);
+
+    public T? Number<T>(string name, string label, string? hint = null, string? example = null)
+        where T : struct, IBinaryInteger<T>, IMinMaxValue<T>
     {
         if (Text(name, label, hint, example) is not { } text)
         {
             return null;
         }
 
-        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        if (T.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
         {
             return number;
         }
 
-        Refuse($"the field {label} needs a whole number from 0 to {int.MaxValue}, not '{text}'");
+        Refuse($"the field {label} needs a whole number from 0 to {T.MaxValue}, not '{text}'");
         return null;
+    }
+
+    /// <summary>In milliseconds; null if it is empty.</summary>
+    /// <param name="usual">What the API takes then.</param>
+    public long? Duration(string name, string label, string usual)
+    {
+        if (Text(name, label, $"Empty: {usual}.", usual) is not { } text)
+        {
+            return null;
+        }
+
+        if (!Kernel.Durations.TryParse(text, out var ms, out var why))
+        {
+            Refuse(why);
+        }
+
+        return ms;
+    }
+
+    /// <summary>Names between commas or spaces; null if there are none.</summary>
+    public string[]? Words(string name, string label, string hint, string example) =>
+        Kernel.Choice.Split(Text(name, label, hint, example)) is [_, ..] words ? words : null;
+
+    /// <summary>For names that may have commas and spaces; null if there are none.</summary>
+    public string[]? Lines(string name, string label, string hint) =>
+        Area(name, label, hint).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is [_, ..] lines
+            ? lines
+            : null;
+
+    /// <summary>An address cannot fill it in, because addresses are logged. Null if it is empty.</summary>
+    public string? Secret(string name, string label, string hint)
+    {
+        var value = visit.Posted(name).FirstOrDefault() ?? "";
+        Fields.Add(new(FieldKind.Secret, name, label, [value], hint));
+        return value.Length > 0 ? value : null;
     }
 
     /// <summary>Browsers send line ends as CRLF, whatever the user has typed.</summary>
@@ -101,7 +144,7 @@ internal sealed class Form(Visit visit)
     public string? Choice(string name, string label, IEnumerable<(string Value, string Label)> options, string? hint = null)
     {
         var field = new Field(FieldKind.Choice, name, label, [], hint) { Options = [.. options] };
-        var (sent, first) = (visit.Input(name), field.Options.FirstOrDefault().Value ?? "");
+        var (sent, first) = (InputOf(name), field.Options.FirstOrDefault().Value ?? "");
         var isKnown = Array.Exists(field.Options, option => option.Value == sent);
         if (sent is not null && !isKnown)
         {
@@ -112,6 +155,13 @@ internal sealed class Form(Visit visit)
         Fields.Add(field with { Values = [value] });
         return value.Length > 0 ? value : null;
     }
+
+    public string? Choice(string name, string label, IEnumerable<string> options, string? hint = null) =>
+        Choice(name, label, options.Select(static option => (option, option)), hint);
+
+    /// <param name="none">The label of the first option, for which this returns null.</param>
+    public string? OptionalChoice(string name, string label, string none, IEnumerable<string> options) =>
+        Choice(name, label, options.Select(static option => (option, option)).Prepend(("", none)));
 
     /// <summary>A link cannot check it, because checks accept risks.</summary>
     public bool Check(string name, string label, string? hint = null)
@@ -131,9 +181,11 @@ internal sealed class Form(Visit visit)
         string.Join("; ", Enumerable.Reverse(message.Split("; ")).Distinct().Reverse()),
         static (text, field) => text.Replace($"--{field.Name}", $"the box \"{field.Label}\"", StringComparison.Ordinal));
 
+    private string? InputOf(string name) => visit.Input(name) ?? Presets.GetValueOrDefault(name);
+
     private string? Add(Field field)
     {
-        var value = visit.Input(field.Name);
+        var value = InputOf(field.Name);
         Fields.Add(field with { Values = [value ?? ""] });
         return value;
     }

@@ -107,12 +107,13 @@ internal static class HomeChanges
         };
     }
 
-    private static string? NewHome(Form form, IEnumerable<string> regions) =>
+    public static string? NewHome(Form form, IEnumerable<string> regions) =>
         form.Choice("to", "New home", [("", "The region with the most complete mirror"), .. regions.Select(static region => (region, region))]);
 
-    private static bool AcceptsWait(Form form) => form.Check("accept-wait", "Move even if the new home is far behind", "Producers then wait until it has all records.");
+    public static bool AcceptsWait(Form form) =>
+        form.Check("accept-wait", "Move even if the new home is far behind", "Producers then wait until it has all records.");
 
-    private static async Task<Outcome> SendAsync(Visit visit, MoveBody body)
+    public static async Task<Outcome> SendAsync(Visit visit, MoveBody body)
     {
         var list = (await visit.Api.SendAsync(MoveCalls.Begin(body))).Value;
         var done = list.Moves.Count(static move => move.State == "done");

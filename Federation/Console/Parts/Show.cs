@@ -35,6 +35,10 @@ internal static class Show
 
     public static string RecordRate(double? count) => Rate(count).Replace("/s", " records/s", StringComparison.Ordinal);
 
+    public static string List<T>(T[] items) => items.Length == 0 ? "–" : string.Join(", ", items);
+
+    public static string State(string state, string? reason) => reason is null ? state : $"{state}: {reason}";
+
     public static string Percent(double share) => string.Create(CultureInfo.InvariantCulture, $"{100 * share:0} %");
 
     public static string Seconds(double? seconds) => Duration(1000 * seconds);

@@ -21,10 +21,14 @@ internal sealed class BackwardScan(ApiClient api, string topic, Func<ReadRecord,
     /// <summary>Each request counts as one of the tenant's connections.</summary>
     private const int AtOnce = 4;
 
+    /// <summary>The end is at the first open transaction, because a read cannot begin behind that.</summary>
+    public static Task<PartitionOffsets> OffsetsAsync(ApiClient api, string topic, int partition) =>
+        api.GetAsync<PartitionOffsets>($"/kafka/topics/{topic}/partitions/{partition}/offsets?isolation=read_committed");
+
     /// <summary>The position at the ends of some partitions.</summary>
     public async Task<string> BeginAsync(IEnumerable<int> partitions) => TextOf(await EachAsync(partitions, async partition =>
     {
-        var offsets = await api.GetAsync<PartitionOffsets>($"/kafka/topics/{topic}/partitions/{partition}/offsets").ConfigureAwait(false);
+        var offsets = await OffsetsAsync(api, topic, partition).ConfigureAwait(false);
         return new Unread(partition, offsets.BeginningOffset, offsets.EndOffset);
     }).ConfigureAwait(false));
 
@@ -58,6 +62,11 @@ internal sealed class BackwardScan(ApiClient api, string topic, Func<ReadRecord,
                 $"/kafka/topics/{topic}/records?format=json&dates=iso&until=end&partition={range.Partition}&from={from}&limit={
                     Math.Min(size, SearchedPerStep)}&max_bytes={maxBytes}")
                 .ConfigureAwait(false);
+            if (page is { Done: false, Records: [] })
+            {
+                throw new ApiException(503, $"partition {range.Partition} has not returned its records from offset {from} in time");
+            }
+
             if (page is { Done: false, Records: [.., var last] } && last.Offset < range.End - 1)
             {
                 size = Math.Max(1, size / 4);

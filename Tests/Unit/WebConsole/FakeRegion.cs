@@ -32,6 +32,9 @@ internal sealed class FakeRegion
     /// <summary>By path: an answer to write as JSON, or a status.</summary>
     public Dictionary<string, Func<HttpRequest, object>> Answers { get; } = [];
 
+    /// <summary>The same for all other paths.</summary>
+    public Func<HttpRequest, object> OtherAnswers { get; set; } = static _ => 503;
+
     /// <summary>The HTTP addresses of regions.</summary>
     public Dictionary<string, Uri> Addresses { get; } = [];
 
@@ -60,7 +63,7 @@ internal sealed class FakeRegion
     private Task AnswerAsync(HttpContext context)
     {
         Requests.Add(context.Request);
-        var answer = Answers.GetValueOrDefault(context.Request.Path.Value!)?.Invoke(context.Request) ?? 503;
+        var answer = Answers.GetValueOrDefault(context.Request.Path.Value!)?.Invoke(context.Request) ?? OtherAnswers(context.Request);
         context.Response.StatusCode = (answer as Problem)?.Status ?? answer as int? ?? 200;
         return context.Response.WriteAsync(JsonSerializer.Serialize(answer is int status ? new Problem("Error", status, "the API says no") : answer, JsonSerializerOptions.Web));
     }

@@ -3,8 +3,9 @@ namespace Protocol.Contracts.Control;
 /// <summary>The routes for bundles.</summary>
 internal static class BundleCalls
 {
-    public static ControlCall<BundleList> List(string? tenant = null) =>
-        ControlCall.Get($"/v1/bundles", BundleJson.Default.BundleList).With("tenant", tenant);
+    public static ControlCall<BundleList> List(string? tenant = null, string? search = null, int? offset = null, int? limit = null) =>
+        ControlCall.Get($"/v1/bundles", BundleJson.Default.BundleList).With("tenant", tenant)
+            .With("search", search).With("offset", offset).With("limit", limit);
 
     public static ControlCall<BundleResource> Describe(string name, string? tenant) =>
         ControlCall.Get($"/v1/bundles/{name}", BundleJson.Default.BundleResource).With("tenant", tenant);

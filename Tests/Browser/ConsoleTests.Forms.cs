@@ -56,6 +56,9 @@ public sealed partial class ConsoleTests
         await tab.SubmitAsync("Topic carts is created");
         await tab.FollowAsync("Open the topic");
         await tab.SeeAsync("writes to carts.us");
+
+        await tab.GoAsync("/console/failover");
+        await Expect(tab.Main.GetByRole(AriaRole.Row, new() { Name = "pay-in" })).ToContainTextAsync("mirror");
     }
 
     [Fact]
@@ -81,6 +84,48 @@ public sealed partial class ConsoleTests
         await tab.SeeAsync("letters");
         await tab.SubmitAsync("Tenant leaving is deleted");
         Assert.Equal(HttpStatusCode.NotFound, (await federation.TryAsync("/v1/tenants/leaving")).Status);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task The_forms_for_regions_and_clusters_work_with_real_regions()
+    {
+        await federation.AddTenantAsync("rare", "rare-in", "plain");
+        await federation.AddGroupAsync("rare", "readers", "plain");
+        await federation.CallAsync("/v1/topics", new { tenant = "rare", name = "both", activeActive = "eu us".Split(' ') });
+        await federation.CallAsync("/v1/bundles?tenant=rare", new { name = "b", prefix = "rare-", mirrors = "us".Split(' ') });
+        await federation.AddTenantAsync("bare");
+        (string Form, string Outcome)[] changes =
+        [
+            ("groups/set-limits?tenant=rare&group=readers&seconds=300", "The limits are set"),
+            ("topics/verify?tenant=rare&topic=plain", "Found 2 of 2"),
+            ("topics/set-failover?tenant=rare&topic=plain&failover=manual", "The failover mode is manual"),
+            ("topics/reassign?tenant=rare&topic=plain", "No replica has to move"),
+            ("topics/remove-writer?tenant=rare&topic=both&region=us", "no longer writes"),
+            ("topics/add-writer?tenant=rare&topic=both&region=us", "accepts writes"),
+            ("bundles/alter?tenant=rare&bundle=b&topics=plain", "is changed"),
+            ("bundles/move?tenant=rare&bundle=b", "a new home"),
+            ("tenants/set-follow?tenant=rare", "The rules are changed"),
+            ("tenants/switch-clients?tenant=rare&to=us", "The rules are changed"),
+            ("tenants/switch-back?tenant=rare", "The rules are changed"),
+            ("failover/begin-drill?tenant=rare&lose=us&duration=1h", "has begun"),
+            ("failover/end-drill?tenant=rare", "is ending"),
+            ("tenants/remove-region?tenant=bare&region=us", "has left us"),
+            ("tenants/add-region?tenant=bare&region=us", "may use us"),
+            ("clusters/balance?cluster=eu", "No replica has to move"),
+            ("clusters/cancel-moves?cluster=eu", "Cancelled 0 moves"),
+            ("clusters/elect-leaders?cluster=eu", "The election is done"),
+            ("clusters/set-min-insync?cluster=eu&value=1", "The minimum is set"),
+            ("clusters/cancel-drain?cluster=eu", "is active"),
+            ("regions/limit-link?rate=500MB/s", "The limit is set"),
+            ("regions/set-capacity?limits=produce%3D1GB/s", "The capacity is set"),
+            ("regions/add?region=us", "belongs to the federation"),
+        ];
+        await using var tab = await federation.OpenAsync();
+        await Assert.AllAsync(changes, async change =>
+        {
+            await tab.GoAsync($"/console/{change.Form}");
+            await tab.SubmitAsync(change.Outcome);
+        });
     }
 
     private Task UntilAsync(string path, string text) => Wait.UntilAsync(

@@ -17,7 +17,7 @@ internal static class ClusterChanges
             Name = name,
             Update = isUpdate,
             Region = isUpdate ? null : form.OptionalChoice("region", "Region", "The one in which its brokers have started", regions),
-            Bootstrap = form.Words("bootstrap", "Brokers", "Not needed for brokers that fed run has started.", "kafka-1:9092, kafka-2:9092"),
+            Bootstrap = form.Words("bootstrap", "Brokers", "Empty: those that fed run has started.", "kafka-1:9092, kafka-2:9092"),
             SecurityProtocol = form.OptionalChoice(
                 "protocol", "Security protocol", isUpdate ? "As it is" : "None", ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),
             SaslMechanism = form.OptionalChoice("mechanism", "SASL mechanism", "None", ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]),
@@ -27,7 +27,7 @@ internal static class ClusterChanges
             Drain = !isUpdate && form.Check("drain", "Give it no new tenants yet"),
         };
         const string Description = "The region first checks the cluster, which has this product's brokers or those of Apache Kafka.";
-        return new(isUpdate ? $"Update the cluster {name}" : "Add a cluster", Description, isUpdate ? "Update cluster" : "Add cluster", Page)
+        return new(isUpdate ? $"Update {name}" : "Add a cluster", Description, isUpdate ? "Update cluster" : "Add cluster", Page)
         {
             Command = new FedCommand("cluster add", name).With("--region", body.Region)
                 .With("--bootstrap", string.Join(',', body.Bootstrap ?? []))

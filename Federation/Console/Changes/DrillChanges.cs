@@ -30,7 +30,8 @@ internal static class DrillChanges
                 return new Outcome($"{Show.Count(plan.MovedTopics, "topic")} would move from {plan.Lose} to {plan.To}")
                 {
                     Notes = [.. (plan.Caveats ?? []).Prepend(plan.Warning).OfType<string>()],
-                }.WithTable("Would not follow|Reason", staying.Where(static row => row.Reason != null), static row => [row.Name, row.Reason]);
+                }.WithTable(
+                    "Would not follow|Reason", staying.Where(static row => row.Reason != null), static row => [row.Name, row.Reason]);
             },
             Run = () => SendAsync(visit, DrillCalls.Begin(tenant, body), "has begun"),
         };

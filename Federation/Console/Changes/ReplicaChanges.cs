@@ -126,7 +126,7 @@ internal static class ReplicaChanges
                 IsComplete = false,
                 Notes = ["Send this form again when they have moved."],
             },
-            _ => new($"The cluster is moving {partitions}") { Notes = ["Its page shows the progress. Elect the leaders there afterwards."] },
+            _ => new($"The cluster is moving {partitions}") { Notes = ["Its page shows the progress. Then elect the leaders there."] },
         };
         return outcome.WithTable("Partition|Replicas|Added|Removed", list.Moves, static move =>
             [$"{move.Topic}-{move.Partition}", Show.List(move.Replicas), Show.List(move.Adding), Show.List(move.Removing)]);

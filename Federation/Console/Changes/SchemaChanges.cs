@@ -50,7 +50,8 @@ internal static class SchemaChanges
             Run = async () =>
             {
                 var stored = await api.PostAsync<RegisteredSchema>($"/registry/subjects/{subject}/versions?normalize={normalizes}", body);
-                return new($"The schema is registered with the id {stored.Value.Id}") { Next = ("Open the subject", PageOf(tenant, subject)) };
+                return new($"The schema is registered with the id {stored.Value.Id}")
+                    { Next = ("Open the subject", PageOf(tenant, subject)) };
             },
         };
     }
@@ -64,10 +65,13 @@ internal static class SchemaChanges
         var present = form.Presets["level"] = (await api.GetAsync<SubjectConfig>(config)).CompatibilityLevel;
         var level = form.Choice("level", "Compatibility", Levels, "BACKWARD: a new version reads the records of the one before. "
             + "FORWARD: the other way round. FULL: both. TRANSITIVE: with all earlier versions.");
-        var title = subject is null ? $"Set the default compatibility of {tenant}" : $"Set the compatibility of {Show.Visible(subject, 300)}";
-        return new(title, $"The level is {present} now. A new level applies to later versions.", "Set compatibility", PageOf(tenant, subject))
+        var title = subject is null
+            ? $"Set the default compatibility of {tenant}"
+            : $"Set the compatibility of {Show.Visible(subject, 300)}";
+        return new(title, $"The level is {present} now. A change applies to later versions.", "Set compatibility", PageOf(tenant, subject))
         {
-            Command = new FedCommand("schema compatibility", subject is null ? [] : [subject]).With("--set", level).WithCredentialOf(tenant),
+            Command = new FedCommand("schema compatibility", subject is null ? [] : [subject]).With("--set", level)
+                .WithCredentialOf(tenant),
             Run = async () =>
                 Outcome.Of(await api.PutAsync<SubjectConfig>(config, new { Compatibility = level }), $"The compatibility is {level}"),
         };

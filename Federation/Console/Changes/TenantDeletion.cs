@@ -64,7 +64,7 @@ internal static class TenantDeletion
             Notes =
             [
                 .. plan.Warnings,
-                .. tenant.ImportedFrom is { } cluster ? [$"Cluster {cluster} is only released, and keeps its data."] : Array.Empty<string>(),
+                .. tenant.ImportedFrom is { } cluster ? [$"Cluster {cluster} is released, and keeps its data."] : Array.Empty<string>(),
                 .. groups.Troubles,
                 .. clients.Unknown.Union((list.Unreachable ?? []).Select(static silent => silent.Region))
                     .Select(static region => $"Region {region} does not answer, and may have further topics and clients."),

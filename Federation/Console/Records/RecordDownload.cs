@@ -26,7 +26,8 @@ internal static class RecordDownload
 
         var response = visit.Context.Response;
         response.ContentType = format == "csv" ? "text/csv; charset=utf-8" : "application/json";
-        response.Headers.ContentDisposition = Address.Of($"attachment;filename={topic}{(caveats.Length > 0 ? "-incomplete" : "")}.{format}");
+        response.Headers.ContentDisposition =
+            Address.Of($"attachment;filename={topic}{(caveats.Length > 0 ? "-incomplete" : "")}.{format}");
         foreach (var piece in file.Pieces(caveats))
         {
             await response.Body.WriteAsync(piece, visit.Context.RequestAborted).ConfigureAwait(false);

@@ -14,7 +14,8 @@ internal sealed class RecordFile(bool isCsv)
     /// <summary>Below the size from which an array goes to the large object heap.</summary>
     private const int PieceChars = 16 * 1024;
 
-    private static readonly JsonSerializerOptions Json = new(ApiClient.KafkaNames) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Json =
+        new(ApiClient.KafkaNames) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly List<byte[]> _pieces = [];
     private readonly StringBuilder _last = new();

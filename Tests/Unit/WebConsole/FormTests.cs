@@ -35,18 +35,20 @@ public sealed class FormTests
     [Fact]
     public void Each_change_of_the_control_api_has_a_form_or_a_reason()
     {
-        var unused = ChangingRoutes.Where(static route => !FormCases.All.Any(form => SampleAnswers.IsOf(route, form.Request.Split('?')[0])));
+        var unused = ChangingRoutes
+            .Where(static route => !FormCases.All.Any(form => SampleAnswers.IsOf(route, form.Request.Split('?')[0])));
         Assert.Equal(WithoutForm.Keys.Concat(NoChanges).Order(), unused.Order());
         Assert.Empty(ChangeList.Paths.Except(FormCases.All.Select(static form => $"/console/{form.Address.Split('?')[0]}")));
     }
 
     [Fact]
     public void The_audit_log_has_words_for_each_change() =>
-        Assert.All(ChangingRoutes, static route => Assert.NotEqual("Another request", AuditWords.Of(route.Split(' ')[0], route.Split(' ')[1])));
+        Assert.All(
+            ChangingRoutes, static route => Assert.NotEqual("Another request", AuditWords.Of(route.Split(' ')[0], route.Split(' ')[1])));
 
     [Fact]
     public void The_form_for_policies_has_each_rule() =>
-        Assert.Empty(Federation.Core.Tenancy.TopicPolicy.Rules.Except(PolicyChange.Rules.Select(static rule => rule.Name)));
+        Assert.Empty(Federation.Core.Tenancy.Policies.TopicPolicy.Rules.Except(PolicyChange.Rules.Select(static rule => rule.Name)));
 
     [Theory]
     [MemberData(nameof(Forms))]

@@ -32,7 +32,7 @@ public sealed class RecordDownloadTests
         var file = JsonElement.Parse(text);
         Assert.Equal("attachment;filename=t.json", response.Headers.ContentDisposition);
         Assert.True(file.GetProperty("complete").GetBoolean());
-        Assert.Equal(offsets, file.GetProperty("records").EnumerateArray().Select(static record => record.GetProperty("offset").GetInt32()));
+        Assert.Equal(offsets, file.GetProperty("records").EnumerateArray().Select(static one => one.GetProperty("offset").GetInt32()));
         Assert.Equal("Bearer pass", _region.Requests[^1].Headers.Authorization);
     }
 
@@ -124,6 +124,7 @@ public sealed class RecordDownloadTests
         var end = EndFor(request, "read_committed");
         var from = (string)request.Query["from"]! switch { "earliest" => 0, "latest" => end, var offset => int.Parse(offset) };
         var next = Math.Min(end, from + int.Parse((string?)request.Query["limit"] ?? "500"));
-        return from > end ? 400 : new { records = Enumerable.Range(from, next - from).Select(_record), cursor = $"{next}", done = next == end };
+        return from > end ? 400
+            : new { records = Enumerable.Range(from, next - from).Select(_record), cursor = $"{next}", done = next == end };
     }
 }

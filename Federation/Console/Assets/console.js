@@ -172,7 +172,8 @@ async function onEdit(form) {
         await refresh();
     } else if (edit === edits && form.matches("[data-change]")) {
         const command = find("#command", await post(form, "command"));
-        if (edit === edits && command) {
+        if (edit === edits && command && command.textContent !== find("#command").textContent) {
+            find("#change > .stack > .card")?.classList.add("outdated");
             find("#command").textContent = command.textContent;
         }
     }

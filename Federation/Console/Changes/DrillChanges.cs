@@ -29,7 +29,7 @@ internal static class DrillChanges
                     .Concat((plan.Applications ?? []).Select(static one => (Name: $"{one.Principal} {one.ClientId}", one.Reason)));
                 return new Outcome($"{Show.Count(plan.MovedTopics, "topic")} would move from {plan.Lose} to {plan.To}")
                 {
-                    Notes = [.. (plan.Caveats ?? []).Prepend(plan.Warning).OfType<string>()],
+                    Notes = plan.Warning is { } warning ? [Show.Sentence(warning)] : [],
                 }.WithTable(
                     "Would not follow|Reason", staying.Where(static row => row.Reason != null), static row => [row.Name, row.Reason]);
             },

@@ -115,13 +115,14 @@ internal static class HomeChanges
 
     public static async Task<Outcome> SendAsync(Visit visit, MoveBody body)
     {
-        var list = (await visit.Api.SendAsync(MoveCalls.Begin(body))).Value;
+        var (list, _, warnings) = await visit.Api.SendAsync(MoveCalls.Begin(body));
         var done = list.Moves.Count(static move => move.State == "done");
         return new(done == list.Moves.Length ? $"{Show.Count(done, "topic")} {(done == 1 ? "has" : "have")} a new home" : $"Only {done} of {list.Moves.Length} moves are done")
         {
             IsComplete = done == list.Moves.Length,
             Notes =
             [
+                .. warnings,
                 .. (list.Staying ?? []).Select(one => $"Topic {one.Topic} of {one.Tenant} stays in its region, because it has no mirror."),
                 .. (list.Unknown ?? []).Select(static unknown => $"Not known: {unknown}"),
             ],

@@ -40,7 +40,7 @@ internal static class PolicyChange
             Run = async () =>
             {
                 var answer = await visit.Api.SendAsync(TenantCalls.SetPolicy(tenant, new() { Topic = topic, Rules = rules }));
-                return Outcome.Of(answer, "The policies are set");
+                return Outcome.Of(answer, "The policies are set", answer.Value.Warnings ?? []);
             },
         };
     }

@@ -20,7 +20,7 @@ internal static class SchemaChanges
             && await api.TryGetAsync<SubjectVersion>($"/registry/subjects/{named}/versions/latest") is { } latest)
         {
             form.Presets["type"] = latest.SchemaType;
-            form.Presets["schema"] = latest.Schema;
+            form.Presets["schema"] = string.Join('\n', Kernel.PrettyText.Lines(latest.Schema));
             form.Presets["references"] = string.Join('\n', (latest.References ?? []).Select(WordOf));
         }
 
@@ -70,7 +70,7 @@ internal static class SchemaChanges
             : $"Set the compatibility of {Show.Visible(subject, 300)}";
         return new(title, $"The level is {present} now. A change applies to later versions.", "Set compatibility", PageOf(tenant, subject))
         {
-            Command = new FedCommand("schema compatibility", subject is null ? [] : [subject]).With("--set", level)
+            Command = new FedCommand("schema compatibility", subject is null ? [] : [subject]).With("--level", level)
                 .WithCredentialOf(tenant),
             Run = async () =>
                 Outcome.Of(await api.PutAsync<SubjectConfig>(config, new { Compatibility = level }), $"The compatibility is {level}"),

@@ -62,8 +62,12 @@ internal sealed class RecordFile(bool isCsv)
             + $"{Cell(TextOf(record.KeyPayload))},{Cell(TextOf(record.ValuePayload))},{Cell(headers)}\r\n";
     }
 
-    private static string? TextOf(Payload payload) =>
-        payload.Bytes is { } bytes ? ShownText.Of(bytes) : payload.Text ?? payload.Json?.GetRawText();
+    private static string? TextOf(Payload payload) => payload switch
+    {
+        { Bytes: { } bytes } => ShownText.Of(bytes),
+        { Json: { ValueKind: JsonValueKind.String } text } => text.GetString(),
+        _ => payload.Text ?? payload.Json?.GetRawText(),
+    };
 
     /// <summary>Spreadsheets evaluate a cell such as =A1, and round or shorten one such as 007. An apostrophe keeps both as text.</summary>
     private static string Cell(string? text)

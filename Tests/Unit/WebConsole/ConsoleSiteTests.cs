@@ -218,6 +218,7 @@ public sealed class ConsoleSiteTests
     [InlineData(Limits.MaxConsoleSearchRecords - 1, "limited")]
     public async Task A_search_stops_at_its_limit(int read, string state)
     {
+        _region.Answers["/kafka/topics/t/partitions/0/offsets"] = static _ => new { end_offset = 1 };
         _region.Answers["/kafka/topics/t/records"] = static _ => new { records = new[] { new { partition = 0, offset = 0, timestamp = 0, value = 1, headers = Array.Empty<int>() } }, cursor = "A", done = false };
         var (_, html) = await _region.SendAsync($"/console/part/records?tenant=acme&topic=t&start=oldest&search=none&of=1&read={read}");
         Assert.Contains($"data-state=\"{state}\"", html, StringComparison.Ordinal);

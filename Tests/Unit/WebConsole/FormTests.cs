@@ -84,6 +84,13 @@ public sealed class FormTests
     public async Task An_unfinished_change_is_not_shown_as_done(string address, string headline) =>
         Assert.Matches($"note warn[^>]*>\\s*<h2>{headline}", await PageAsync(address, "step=run&confirmation=us"));
 
+    [Fact]
+    public async Task The_warnings_of_a_policy_are_shown()
+    {
+        _region.Answers["/v1/tenants/acme/policies"] = static _ => new PolicyList([]) { Warnings = ["orders is in us"] };
+        Assert.Matches("orders is in us", await PageAsync("tenants/set-policy?tenant=acme", "step=run&data-regions=eu"));
+    }
+
     [Theory]
     [InlineData("failover/begin-drill?tenant=acme", "duration=soon&confirmation=acme")]
     [InlineData("clusters/balance?cluster=c", "broker=7")]

@@ -70,12 +70,13 @@ public sealed class RecordDownloadTests
 
     [Theory]
     [InlineData(false, "Incomplete: The file is cut after 1 record.")]
-    [InlineData(true, "Incomplete: The search has stopped at its limit, after 5,000 records.")]
+    [InlineData(true, "Incomplete: The search has stopped at its limit, after 15,000 records.")]
     public async Task A_file_says_that_it_is_cut(bool isSlow, string note)
     {
+        _count = 20_000;
         _record = offset =>
         {
-            _region.Time.Advance(TimeSpan.FromMilliseconds(isSlow && offset == 0 ? Limits.MaxConsoleSearchMs : 0));
+            _region.Time.Advance(TimeSpan.FromMilliseconds(isSlow && offset % 5000 == 0 ? Limits.MaxConsoleSearchMs / 3 : 0));
             return new { headers = Array.Empty<int>(), value_text = new string('x', !isSlow && offset == 0 ? Limits.MaxDownloadBytes : 0) };
         };
         var (response, text) = await _region.SendAsync($"/console/download{Query}&format=csv");

@@ -50,6 +50,11 @@ public sealed partial class ConsoleTests
         await tab.SubmitAsync("remov");
         await UntilAsync("/v1/topics/pay-in?tenant=team", "\"mirrors\":[]");
 
+        await tab.GoAsync("/console/topics/delete-records?tenant=team&topic=pay-in");
+        await tab.SubmitAsync("records are deleted");
+        await tab.GoAsync("/console/topic?tenant=team&topic=pay-in");
+        await tab.SeeAsync("No records");
+
         await tab.GoAsync("/console/topics/create-active-active?name=carts");
         await tab.Field("eu").CheckAsync();
         await tab.Field("us").CheckAsync();

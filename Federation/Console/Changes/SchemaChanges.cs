@@ -20,7 +20,7 @@ internal static class SchemaChanges
             && await api.TryGetAsync<SubjectVersion>($"/registry/subjects/{named}/versions/latest") is { } latest)
         {
             form.Presets["type"] = latest.SchemaType;
-            form.Presets["schema"] = string.Join('\n', Kernel.PrettyText.Lines(latest.Schema));
+            form.Presets["schema"] = Kernel.PrettyText.Of(latest.Schema);
             form.Presets["references"] = string.Join('\n', (latest.References ?? []).Select(WordOf));
         }
 

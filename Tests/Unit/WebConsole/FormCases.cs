@@ -15,6 +15,8 @@ internal static class FormCases
         new("topics/create", "tenant=acme&name=t", "POST /v1/topics", "name:t"),
         new("topics/alter?tenant=acme&topic=t", "partitions=3", "PATCH /v1/topics/t?tenant=acme", "partitions:3"),
         new("topics/delete?tenant=acme&topic=t", "confirmation=t", "DELETE /v1/topics/t?tenant=acme"),
+        new("topics/delete-records?tenant=acme&topic=t", "which=offset&value=7&confirmation=t",
+            "POST /v1/topics/t/delete-records?tenant=acme", "beforeOffset:7", "--before-offset 7"),
         new("topics/produce?tenant=acme&topic=t", "value=v", "POST /kafka/v3/clusters/c/topics/t/records", "data:v"),
         new("topics/move?tenant=acme&topic=t", "confirmation=t", "POST /v1/moves", "topics:[t]"),
         new("topics/create-active-active", "tenant=acme&name=t&writer=eu&writer=us", "POST /v1/topics", "activeActive:[eu,us]",

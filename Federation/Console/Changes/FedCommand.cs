@@ -11,9 +11,6 @@ internal sealed record FedCommand
     /// <param name="verb">The words after `fed`.</param>
     public FedCommand(string verb, params IEnumerable<string> arguments) => (_verb, _arguments) = (verb, [.. arguments]);
 
-    /// <summary>The command that writes the file which this one needs; null if it needs none.</summary>
-    public string? Preparation { get; private init; }
-
     private string Options { get; init; } = "";
 
     private string Pipe { get; init; } = "";
@@ -31,9 +28,9 @@ internal sealed record FedCommand
 
     public FedCommand WithFlag(string option, bool isSet = true) => isSet ? this with { Options = $"{Options} {option}" } : this;
 
-    /// <summary>Commands for records need a file with a credential, except for the tenant of the open listeners.</summary>
-    public FedCommand WithCredentialOf(string tenant) => tenant == Kernel.Ids.TenantId.Development.Name ? this
-        : With("--credential", $"{tenant}.json") with { Preparation = $"{new FedCommand("credential create", "terminal").With("--tenant", tenant)} -o json > {Quote($"{tenant}.json")}" };
+    /// <summary>Opens the records and schemas of the page's tenant, as the console does.</summary>
+    public FedCommand WithPass(Visit visit) =>
+        With("--tenant", visit.Need("tenant")).With("--reason", visit.User is { Records: "with-reason" } ? "REASON" : null);
 
     /// <summary>Gives it a text as its standard input.</summary>
     public FedCommand WithInput(string text) => this with { Pipe = $"printf %s {Quote(text)} | " };

@@ -26,9 +26,6 @@ internal sealed class Form(Visit visit)
 {
     public List<Field> Fields { get; } = [];
 
-    /// <summary>The values that fields have when the form is opened, unless the address has others.</summary>
-    public Dictionary<string, string?> Presets { get; } = [];
-
     /// <summary>The first reason why the change cannot be made with these values; null if there is none.</summary>
     public string? Mistake { get; private set; }
 
@@ -144,7 +141,7 @@ internal sealed class Form(Visit visit)
     public string? Choice(string name, string label, IEnumerable<(string Value, string Label)> options, string? hint = null)
     {
         var field = new Field(FieldKind.Choice, name, label, [], hint) { Options = [.. options] };
-        var (sent, first) = (InputOf(name), field.Options.FirstOrDefault().Value ?? "");
+        var (sent, first) = (visit.Input(name), field.Options.FirstOrDefault().Value ?? "");
         var isKnown = Array.Exists(field.Options, option => option.Value == sent);
         if (sent is not null && !isKnown)
         {
@@ -181,11 +178,9 @@ internal sealed class Form(Visit visit)
         string.Join("; ", Enumerable.Reverse(message.Split("; ")).Distinct().Reverse()),
         static (text, field) => text.Replace($"--{field.Name}", $"the box \"{field.Label}\"", StringComparison.Ordinal));
 
-    private string? InputOf(string name) => visit.Input(name) ?? Presets.GetValueOrDefault(name);
-
     private string? Add(Field field)
     {
-        var value = InputOf(field.Name);
+        var value = visit.Input(field.Name);
         Fields.Add(field with { Values = [value ?? ""] });
         return value;
     }

@@ -11,7 +11,7 @@ internal static class LagLimitChange
     {
         var (tenant, group) = (visit.Need("tenant"), visit.Need("group"));
         var present = await visit.Api.GetAsync(GroupCalls.Limits(group, tenant));
-        (form.Presets["records"], form.Presets["seconds"]) = ($"{present.Records}", $"{present.Seconds}");
+        visit.Prefill(("records", $"{present.Records}"), ("seconds", $"{present.Seconds}"));
         var limits = new GroupLimits(
             form.Number<long>("records", "Records", "Empty: no limit."), form.Number<long>("seconds", "Seconds", "Empty: no limit."));
         const string Description = "The group's alerts fire in each region in which its lag is above a limit.";

@@ -46,7 +46,7 @@ internal static class ProduceChange
         command = command.With("--key-schema", hasKeySchema ? "latest" : null);
         return new($"Produce to {topic}", "The record is written as a producer of this tenant would write it, with acks=all.", "Produce record", Address.Topic(tenant, topic))
         {
-            Command = command.WithEach("--header", TopicChanges.WordsOf(headers)).With("--partition", partition).WithCredentialOf(tenant),
+            Command = command.WithEach("--header", TopicChanges.WordsOf(headers)).With("--partition", partition).WithPass(visit),
             Run = async () =>
             {
                 var record = new

@@ -19,9 +19,9 @@ internal static class SchemaChanges
         if (!visit.IsPost && visit["subject"] is { } named
             && await api.TryGetAsync<SubjectVersion>($"/registry/subjects/{named}/versions/latest") is { } latest)
         {
-            form.Presets["type"] = latest.SchemaType;
-            form.Presets["schema"] = Kernel.PrettyText.Of(latest.Schema);
-            form.Presets["references"] = string.Join('\n', (latest.References ?? []).Select(WordOf));
+            visit.Prefill(
+                ("type", latest.SchemaType), ("schema", Kernel.PrettyText.Of(latest.Schema)),
+                ("references", string.Join('\n', (latest.References ?? []).Select(WordOf))));
         }
 
         var subject = form.Required("subject", "Subject", "Serializers use TOPIC-value and TOPIC-key.", "orders-value");
@@ -36,7 +36,7 @@ internal static class SchemaChanges
         return new("Register a schema", Description, "Register schema", PageOf(tenant, visit["subject"]))
         {
             Command = new FedCommand("schema register", subject, "-").WithInput(body.Schema).With("--type", body.SchemaType)
-                .WithEach("--reference", body.References.Select(WordOf)).WithFlag("--normalize", normalizes).WithCredentialOf(tenant),
+                .WithEach("--reference", body.References.Select(WordOf)).WithFlag("--normalize", normalizes).WithPass(visit),
             Preview = async () =>
             {
                 var check = (await api.PostAsync<CompatibilityCheck>(
@@ -62,7 +62,8 @@ internal static class SchemaChanges
         var (tenant, subject) = (visit.Need("tenant"), visit["subject"]);
         var api = await visit.OpenTenantAsync(tenant);
         var config = subject is null ? (FormattableString)$"/registry/config" : $"/registry/config/{subject}?defaultToGlobal=true";
-        var present = form.Presets["level"] = (await api.GetAsync<SubjectConfig>(config)).CompatibilityLevel;
+        var present = (await api.GetAsync<SubjectConfig>(config)).CompatibilityLevel;
+        visit.Prefill(("level", present));
         var level = form.Choice("level", "Compatibility", Levels, "BACKWARD: a new version reads the records of the one before. "
             + "FORWARD: the other way round. FULL: both. TRANSITIVE: with all earlier versions.");
         var title = subject is null
@@ -71,7 +72,7 @@ internal static class SchemaChanges
         return new(title, $"The level is {present} now. A change applies to later versions.", "Set compatibility", PageOf(tenant, subject))
         {
             Command = new FedCommand("schema compatibility", subject is null ? [] : [subject]).With("--level", level)
-                .WithCredentialOf(tenant),
+                .WithPass(visit),
             Run = async () =>
                 Outcome.Of(await api.PutAsync<SubjectConfig>(config, new { Compatibility = level }), $"The compatibility is {level}"),
         };

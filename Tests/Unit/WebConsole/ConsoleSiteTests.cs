@@ -177,11 +177,10 @@ public sealed class ConsoleSiteTests
     }
 
     [Fact]
-    public async Task A_header_keeps_its_spaces_and_a_command_says_how_to_get_its_credential()
+    public async Task A_header_keeps_its_spaces_and_a_command_names_its_tenant()
     {
         var (_, html) = await _region.SendAsync("/console/topics/produce?tenant=acme&topic=t", "step=command&headers=x%3D+y+%0D%0A");
-        Assert.Contains("--header 'x= y ' --credential acme.json", html, StringComparison.Ordinal);
-        Assert.Contains("fed credential create terminal --tenant acme -o json > acme.json", html, StringComparison.Ordinal);
+        Assert.Contains("--header 'x= y ' --tenant acme", html, StringComparison.Ordinal);
     }
 
     [Theory]

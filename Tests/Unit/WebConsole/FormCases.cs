@@ -104,5 +104,9 @@ internal static class FormCases
         new("regions/limit-link", "from=us&to=eu&rate=5MB/s", "POST /v1/mirrors/limits", "source:us,region:eu,limit:5MB/s",
             "--from us --to eu"),
         new("regions/set-capacity", "limits=produce=5MB/s", "POST /v1/quotas/capacity", "{limits:{produce:5MB/s}}"),
+        new("sign-ins/set-rule", "name=r&claims=groups=g&role=admin&tenants=acme", "POST /v1/sign-in-rules",
+            "claims:[groups=g],role:admin"),
+        new("sign-ins/delete-rule?rule=r", "confirmation=r", "DELETE /v1/sign-in-rules/r"),
+        new("sign-ins/end?id=7&operator=bob", "who=bob", "POST /v1/sign-ins/end", "bob"),
     ];
 }

@@ -20,7 +20,11 @@ public sealed class FormTests
     };
 
     /// <summary>Requests that read records or sign in. The console does both on pages that are not forms of changes.</summary>
-    private static readonly string[] NoChanges = ["POST /v1/dead-letters/{name}/read", "POST /v1/tenants/{tenant}/passes"];
+    private static readonly string[] NoChanges =
+    [
+        "POST /v1/dead-letters/{name}/read", "POST /v1/tenants/{tenant}/passes", "POST /v1/sign-on/{provider}/start",
+        "POST /v1/sign-on/{provider}/finish", "POST /v1/sign-out",
+    ];
 
     private readonly FakeRegion _region = new();
     private readonly List<(string Request, string Body)> _changes = [];

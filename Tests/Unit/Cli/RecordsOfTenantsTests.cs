@@ -95,6 +95,19 @@ public sealed class RecordsOfTenantsTests(OperatorWorld world) : IClassFixture<O
         }
     }
 
+    [Fact]
+    public async Task A_drain_for_one_tenant_leaves_the_others_where_they_are()
+    {
+        _operator.Variables["FED_TOKEN"] = "root";
+        var run = await _operator.RunAsync("region drain eu --tenant globex");
+        Assert.True(run.Code is 0 or 8, $"{run}");
+        var root = world.As("root");
+        await Wait.UntilAsync(async () => await HomeAsync("globex") == "us");
+        Assert.Equal("eu", await HomeAsync("acme"));
+
+        async Task<string?> HomeAsync(string tenant) => (string?)(await root.GetAsync($"/v1/topics/orders?tenant={tenant}")).Ok()["home"];
+    }
+
     public ValueTask DisposeAsync()
     {
         _operator.Dispose();

@@ -57,7 +57,16 @@ internal sealed class StoredFederation(FederationProcess federation)
         await FedAsync("drill --tenant shop --lose eu --duration 1s");
         await FedAsync("clients switch --tenant shop --to us");
         await FillPageAsync();
-        string[] paths = ["/v1/topics", "/v1/tenants", "/v1/tenant-moves", "/v1/mirrors/limits", "/v1/clients/rules", "/v1/drills"];
+        await FedAsync("policy set demo data-regions=eu,us");
+        await FedAsync("policy set demo/payments mirrors=us");
+        Write(Client("eu"), "payments");
+        await Wait.UntilAsync(
+            async () => (await FedAsync("topic describe payments")).Contains("ready", StringComparison.Ordinal), () => federation.Output);
+        string[] paths =
+        [
+            "/v1/topics", "/v1/tenants", "/v1/tenant-moves", "/v1/mirrors/limits", "/v1/clients/rules", "/v1/drills",
+            "/v1/tenants/demo/policies",
+        ];
         return new([], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Federation.Core.Homes;
 using Kernel;
 using Kernel.Machines;
@@ -69,6 +70,12 @@ internal static class SignOnDecisions
     {
         SignIns = image.SignIns.RemoveRange(changed.Ended).SetItems(changed.Begun.ToDictionary(static signIn => signIn.Id)),
     };
+
+    /// <summary>The rules without a deleted tenant, so that its people get no role in the next tenant with that name.</summary>
+    public static ImmutableSortedDictionary<string, SignInRule> RulesWithout(FederationImage image, string tenant) =>
+        image.SignInRules.Values.Where(rule => rule.Tenants.Contains(tenant))
+            .Select(rule => rule with { Tenants = [.. rule.Tenants.Except([tenant])] })
+            .Aggregate(image.SignInRules, (all, rule) => rule.Tenants.Count == 0 ? all.Remove(rule.Name) : all.SetItem(rule.Name, rule));
 
     private static Decision Done(params FederationRecord[] records) => new(records, new(FederationError.None));
 

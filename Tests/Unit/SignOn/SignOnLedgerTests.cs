@@ -80,6 +80,16 @@ public sealed class SignOnLedgerTests
             Context().AdmitPass(new RecordPass("demo", 0, "operator:a", mayWrite, 1000) { SignIn = "id" }.ToHeader(secret));
     }
 
+    [Fact]
+    public void A_deleted_tenant_leaves_no_roles_to_the_next_one_with_its_name()
+    {
+        _ledger.Execute(new FederationCommand.CreateTenant("acme", [], null));
+        Set(Team with { Tenants = ["acme", "demo"] }, Team with { Name = "only", Tenants = ["acme"] });
+        _ledger.Execute(new FederationCommand.SuspendTenant("acme"));
+        Assert.Null(_ledger.Execute(new FederationCommand.DeleteTenant("acme")).Message);
+        Assert.Equal(["demo"], Assert.Single(_ledger.Image.SignInRules.Values).Tenants);
+    }
+
     private FederationReply Set(params SignInRule[] rules) => _ledger.Execute(new FederationCommand.ChangeSignInRules(rules, []));
 
     private void Begin(string id, string person, long expiresMs = long.MaxValue) => _ledger.Execute(new FederationCommand.BeginSignIn(

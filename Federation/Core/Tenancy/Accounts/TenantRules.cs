@@ -128,11 +128,12 @@ public static class TenantRules
     internal static TenantDirectory AfterRestore(TenantDirectory tenants) => tenants.Tenants.Values.Where(static account => account.State == TenantState.Deleted || !account.Unswept.IsEmpty)
         .Aggregate(tenants, static (before, account) => before.With(account with { IsSweepHeld = account.State == TenantState.Deleted, Unswept = [] }));
 
-    /// <summary>Removes the tenant's quotas, onboarding and last uses, which are stored outside its account.</summary>
+    /// <summary>Removes the tenant's quotas, onboarding, roles and last uses, which are stored outside its account.</summary>
     private static FederationImage Without(FederationImage image, string tenant) => image with
     {
         Quotas = image.Quotas.RemoveRange(image.Quotas.Where(quota => quota.Value.Tenant == tenant).Select(static quota => quota.Key)),
         Onboardings = image.Onboardings.Remove(tenant),
+        SignInRules = SignOn.SignOnDecisions.RulesWithout(image, tenant),
         LastUses = image.LastUses.RemoveRange(Enum.GetValues<UseKind>().Select(kind => UseRules.KeyOf(tenant, kind))),
     };
 

@@ -58,7 +58,12 @@ internal static class PlanCommand
 
     private static void Explain(FailoverPlan plan)
     {
-        if (plan.Topics.Count(static topic => topic.To is null) is > 0 and var count)
+        foreach (var refusal in plan.Topics.Select(static topic => topic.Refusal).OfType<string>().Distinct())
+        {
+            Output.Say($"Some topics would not fail over: {refusal}.");
+        }
+
+        if (plan.Topics.Count(static topic => topic is { To: null, Refusal: null }) is > 0 and var count)
         {
             Output.Say($"{count} {(count == 1 ? "topic has" : "topics have")} no usable mirror, and would be lost with {plan.Region}. "
                 + "`fed topic alter NAME --mirror REGION` adds one.");

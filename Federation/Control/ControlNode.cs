@@ -265,7 +265,8 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
             var verdict = await home.TryTopicAsync(wanted, cancel).ConfigureAwait(false);
             if (verdict.Error == ErrorCode.TopicAlreadyExists && adopt)
             {
-                command = command with { Partitions = verdict.Partitions > 0 ? verdict.Partitions : wanted.Partitions, ExistsInHome = true };
+                var partitions = verdict.Partitions > 0 ? verdict.Partitions : wanted.Partitions;
+                command = command with { Partitions = partitions, ExistsInHome = true };
                 adopted = verdict.TopicId;
             }
             else if (verdict.Error != ErrorCode.None)

@@ -75,7 +75,8 @@ internal static class MembershipCommands
                 (change, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             }
 
-            Output.Print(change, call.Answer, format, ["TENANT", "CLUSTER"], change.Tenants.Select(tenant => new[] { tenant, change.Cluster.Name }), parsed.InvocationConfiguration.Output);
+            var rows = change.Tenants.Select(tenant => new[] { tenant, change.Cluster.Name });
+            Output.Print(change, call.Answer, format, ["TENANT", "CLUSTER"], rows, parsed.InvocationConfiguration.Output);
             Say(parsed, change.Cluster.State switch
             {
                 "draining" => $"cluster {change.Cluster.Name} gets no new tenants; {change.Tenants.Length} {(change.Tenants.Length == 1 ? "is" : "are")} left on it",

@@ -6,6 +6,9 @@ namespace Federation.Cli.Profiles;
 /// <summary>The options that set the parts of a profile.</summary>
 internal static class ProfileOptions
 {
+    /// <summary>How many addresses of one region are discovered. Each one that hangs delays the use of the next region.</summary>
+    private const int MachinesOfRegion = 3;
+
     private static readonly Option<string[]> Regions = new("--region")
     {
         Description = "NAME=URL: a region's HTTP address. Repeat it for all addresses, in the order in which to try them",
@@ -75,6 +78,15 @@ internal static class ProfileOptions
             {
                 run.Say($"region {region.Name} has announced no {first.Scheme} address, so it is left out: see --region");
             }
+        }
+
+        foreach (var region in status.Regions.Where(static region => region.OtherAddresses is not null))
+        {
+            var own = all.FindAll(known => known.Name == region.Name);
+            var more = region.OtherAddresses!.Select(UrlOf).Prepend(AddressOf(region, first) ?? "").Except(own.Select(known => known.Url))
+                .Where(url => url.StartsWith($"{first.Scheme}:", StringComparison.Ordinal)).Take(MachinesOfRegion - own.Count);
+            var end = own.Count == 0 ? all.Count : all.IndexOf(own[^1]) + 1;
+            all.InsertRange(end, more.Select(url => new ProfileRegion(region.Name, url)));
         }
 
         return profile with { Regions = [.. all] };

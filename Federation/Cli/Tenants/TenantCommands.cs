@@ -90,7 +90,10 @@ internal static class TenantCommands
 
             if (made.Credential is { } credential)
             {
-                await PrintAsync(parsed.GetValue(config)!, credential, made.Registries ?? [], cancel).ConfigureAwait(false);
+                // The credential has the registries' addresses with TLS.
+                var secure = client.Address.Scheme == Uri.UriSchemeHttps ? credential.Registries : null;
+                var registries = (made.Registries ?? []).Select(one => one with { Url = secure?.GetValueOrDefault(one.Region) ?? one.Url });
+                await PrintAsync(parsed.GetValue(config)!, credential, [.. registries], cancel).ConfigureAwait(false);
                 Output.Say($"The password is not shown again. `fed credential rotate {credential.Name} --tenant {made.Tenant}` gives a new one");
             }
 

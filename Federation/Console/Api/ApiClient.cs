@@ -45,7 +45,8 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
         where T : class => OrNullAsync(GetAsync(call));
 
     /// <summary>The members that take an address are for the routes below /kafka and /registry.</summary>
-    public async Task<T> GetAsync<T>(FormattableString address) => (await SendAsync<T>(HttpMethods.Get, address, null).ConfigureAwait(false)).Value;
+    public async Task<T> GetAsync<T>(FormattableString address) =>
+        (await SendAsync<T>(HttpMethods.Get, address, null).ConfigureAwait(false)).Value;
 
     public Task<T?> TryGetAsync<T>(FormattableString address)
         where T : class => OrNullAsync(GetAsync<T>(address));

@@ -28,9 +28,11 @@ internal static class AccessEndpoints
             {
                 SignIn = caller.SignedOn?.SignIn,
             };
-            return Results.Json(
-                new RecordPassResource(tenant, pass.Principal, pass.MayWrite, expires, pass.ToHeader(options.Secret.Span)), AccessJson.Default.RecordPassResource,
-                statusCode: StatusCodes.Status201Created);
+            var issued = new RecordPassResource(tenant, pass.Principal, pass.MayWrite, expires, pass.ToHeader(options.Secret.Span))
+            {
+                UseIn = account.Regions.Contains(options.Region.Name) ? null : account.Regions.FirstOrDefault(),
+            };
+            return Results.Json(issued, AccessJson.Default.RecordPassResource, statusCode: StatusCodes.Status201Created);
         }).Produces<RecordPassResource>(StatusCodes.Status201Created).For(Scope.Tenant, onlyReads: true);
     }
 

@@ -114,7 +114,9 @@ internal sealed class OperatorCheck(RegionHttpOptions options, SingleSignOn sign
 
         if (!isRead && who.Role != OperatorRole.Admin && (!route.OnlyReads || caller.SeesAll))
         {
-            throw RefusedException.Forbidden($"{who.Name} is a viewer; {(route.OnlyReads ? "a tenant's records require" : "changes require")} the role admin");
+            var of = caller.SignedOn is { HasSeveralRoles: true } && named is not null ? $" of {named}" : "";
+            var what = route.OnlyReads ? "a tenant's records" : "changes";
+            throw RefusedException.Forbidden($"{who.Name} is a viewer{of}; {what} require the role admin");
         }
     }
 

@@ -45,13 +45,23 @@ internal static class FederationStatus
         var findings = FindingSummary.Of(isShown is null ? all : TenantFindings.For(all, isShown, image));
         return new(
             seenFrom,
-            [.. regions.Select(region => Describe(region.Addresses, region.Report.SilentSinceMs, [.. findings.Where(finding => finding.Region == region.Addresses.Region.Name)]))],
+            [
+                .. from region in regions
+                   let own = findings.Where(finding => finding.Region == region.Addresses.Region.Name).ToList()
+                   let others = OtherAddresses(region.Addresses, image)
+                   select Describe(region.Addresses, region.Report.SilentSinceMs, own) with { OtherAddresses = others },
+            ],
             control,
             [.. findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Remedy).Distinct()])
         {
             Findings = [.. findings.Select(Describe)],
         };
     }
+
+    private static string[]? OtherAddresses(RegionAddresses region, FederationImage image) => image.Nodes.Values
+        .Where(node => node.Region == region.Region).SelectMany(static node => node.Addresses)
+        .Where(static address => address.Key is "http" or "https").Select(static address => address.Value)
+        .Except([region.Http?.OriginalString ?? "", region.Https?.OriginalString ?? ""]).ToArray() is [_, ..] others ? others : null;
 
     private static RegionStatus Describe(RegionAddresses region, long? silentSinceMs, List<Finding> findings) => new(
         region.Region.Name,

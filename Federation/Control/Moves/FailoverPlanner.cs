@@ -66,9 +66,9 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         {
             var best = image.BundleOf(topic) is { } bundle ? ofBundles[bundle.LogClusterName] : mirrors.MostComplete(topic);
             RegionId? target = to is null ? best : topic.Mirrors.Contains(new RegionId(to)) ? new RegionId(to) : null;
-            var account = image.Tenants.Find(topic.Tenant.Name);
-            var replicas = target is { } home && DataRegions.Allow(account, home.Name) ? mirrors.Gathered(topic, home) : [];
-            return (Topic: topic, To: replicas.Count > 0 ? target : null, Replicas: replicas);
+            var refusal = target is { } chosen ? DataRegions.WhyRefused(image.Tenants.Find(topic.Tenant.Name), chosen.Name) : null;
+            var replicas = target is { } home && refusal is null ? mirrors.Gathered(topic, home) : [];
+            return (Topic: topic, To: replicas.Count > 0 ? target : null, Replicas: replicas, Refusal: refusal);
         });
         var differences = DifferencesAsync(
             [.. topics.Where(static one => one.To is not null).Select(static one => (one.Topic, one.To!.Value))], cancel);
@@ -108,7 +108,8 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         return (null, new(
             lost.Name,
             [
-                .. topics.Select(one => Describe(one.Topic, one.To, one.Replicas, mirrors.Gateways.Of(one.Topic).Ends))
+                .. topics.Select(one =>
+                        Describe(one.Topic, one.To, one.Replicas, mirrors.Gateways.Of(one.Topic).Ends) with { Refusal = one.Refusal })
                     .Select(one => one with { Records = counts[(one.Tenant, one.Topic)].FirstOrDefault() ?? one.Records }),
                 .. atRisk,
             ],

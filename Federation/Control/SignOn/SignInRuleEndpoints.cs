@@ -4,6 +4,7 @@ using Federation.Control.Groups;
 using Federation.Control.Http;
 using Federation.Core.Homes;
 using Federation.Core.SignOn;
+using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Protocol.Contracts.Control;
@@ -26,6 +27,12 @@ internal sealed class SignInRuleEndpoints(RegionHttpOptions options)
         {
             var rules = Array.ConvertAll(body.Rules ?? throw RefusedException.Invalid("`rules` is missing"), Read);
             string[] others = body.Replace ? [.. Image.SignInRules.Keys.Except(rules.Select(static rule => rule.Name))] : [];
+            var unknown = rules.SelectMany(static rule => rule.Tenants).Where(name => TenantId.IsLegal(name) && !options.IsTenant(name));
+            if (!body.DryRun && unknown.FirstOrDefault() is { } tenant)
+            {
+                context.Response.Headers.Append(WarningHeader.Name, $"there is no tenant {tenant} yet");
+            }
+
             return ChangeAsync(context, new(rules, others), body.DryRun);
         }).Produces<SignInRuleChanges>().AddEndpointFilter(options.Control.Access).For(Scope.Federation);
         app.MapDelete("/v1/sign-in-rules/{name}", (HttpContext context, string name) => Image.SignInRules.ContainsKey(name)

@@ -4,6 +4,7 @@ using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Authentication;
+using Federation.Core.Tenancy.Policies;
 using Hosting;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -105,7 +106,9 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             Name = name,
             Principal = principal,
             Bootstrap = reachable.ToDictionary(r => r.Region.Name, r => r.SignIn!.Bootstrap),
-            DefaultRegion = (reachable.Find(r => r.Region.Name == standby?.Region) ?? reachable.FirstOrDefault())?.Region.Name,
+            DefaultRegion = (reachable.Find(r => r.Region.Name == standby?.Region)
+                ?? reachable.Find(r => DataRegions.Allow(ledger.Image.Tenants.Find(tenant), r.Region.Name))
+                ?? reachable.FirstOrDefault())?.Region.Name,
             Standby = standby is null ? null : new(standby.Region, standby.Standby),
             Registries = reachable.Where(static r => r.Registry is not null)
                 .ToDictionary(static r => r.Region.Name, r => Onboarding.RegistryCheck.UrlOf(r with { Http = r.Https ?? r.Http }, tenant)),

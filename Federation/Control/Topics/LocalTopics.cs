@@ -1,6 +1,7 @@
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.Removal;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -58,6 +59,8 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
     }
 
     /// <summary>The names of the federated topics and of the forks that a region's cluster may have.</summary>
-    private static IEnumerable<string> NamesIn(RegionId region, FederationImage image) => image.Topics.Values.Concat(image.Leaving.Values).SelectMany(topic =>
-        topic.Forks.Where(fork => fork.Region == region).Select(fork => fork.ClusterNameOf(topic.Tenant)).Concat(topic.IsIn(region) ? [topic.ClusterName] : []));
+    private static IEnumerable<string> NamesIn(RegionId region, FederationImage image) =>
+        RegionRemovalRules.KnownTopics(image, region).SelectMany(topic => topic.Forks
+            .Where(fork => fork.Region == region).Select(fork => fork.ClusterNameOf(topic.Tenant))
+            .Concat(topic.IsIn(region) ? [topic.ClusterName] : []));
 }

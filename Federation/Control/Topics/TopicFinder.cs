@@ -28,10 +28,14 @@ internal sealed class TopicFinder(IFederationView ledger, LocalTopics local)
             return federated;
         }
 
-        // A repeated deletion must not find another region's topic.
-        var isDeleted = place is null && ledger.Image.Leaving.ContainsKey(QualifiedName.Of(tenant, name));
-        var list = isDeleted || ledger.Image.Tenants.Find(tenant) is null ? null
-            : await local.ListAsync(tenant, cancel, place).ConfigureAwait(false);
+        // A repeated deletion must not find another topic.
+        if (place is null && ledger.Image.Leaving.ContainsKey(QualifiedName.Of(tenant, name)))
+        {
+            throw RefusedException.NotFound(
+                $"tenant {tenant} has no topic {name}: it is being deleted. For one that a client has created since, add --region");
+        }
+
+        var list = ledger.Image.Tenants.Find(tenant) is null ? null : await local.ListAsync(tenant, cancel, place).ConfigureAwait(false);
         if (InLedger(tenant, name, place, isChange) is { } adopted)
         {
             return adopted;

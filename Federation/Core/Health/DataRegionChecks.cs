@@ -18,9 +18,14 @@ internal static class DataRegionChecks
         {
             foreach (var topic in image.TopicsOf(account.Id))
             {
-                if (topic.HasReplicaIn(region) && !topic.IsCommitLog)
+                if (topic.HasReplicaIn(region))
                 {
-                    var what = topic.IsSchemaLog ? "the schemas" : $"topic {topic.Name}";
+                    var what = topic switch
+                    {
+                        { IsSchemaLog: true } => "the schemas",
+                        { IsCommitLog: true } => $"bundle {image.BundleOf(topic)?.Name}",
+                        _ => $"topic {topic.Name}",
+                    };
                     var replica = topic.Home == region ? "the home" : "a mirror";
                     yield return About(account, region, topic.ClusterName, $"{replica} of {what}", RemedyFor(image, topic, region));
                 }

@@ -78,7 +78,8 @@ public sealed class MirrorReports
     public RegionId? MostComplete(FederatedTopic topic) => MostComplete([topic]);
 
     /// <summary>The same for topics that move together. The first one stands for all, and no region is chosen that has to remove records of any of them.</summary>
-    public RegionId? MostComplete(IReadOnlyList<FederatedTopic> topics) => topics[0].Mirrors.IsEmpty ? null : Allowed(topics[0]).MaxBy(region =>
+    public RegionId? MostComplete(IReadOnlyList<FederatedTopic> topics) => topics[0].Mirrors.IsEmpty ? null
+        : Allowed(topics[0]).MaxBy(region =>
         IsUsable(topics[0], region) && topics.All(topic => topic.CutOf(region) is null) ? topics.SelectMany(topic => Of(topic, region)).Sum(static mirror => mirror.CopyLogEnd + 1) : -1);
 
     /// <summary>What a region would have as the new home: for each partition, the longest of all mirrors, with the highest end offset of the home that any of them knows.</summary>

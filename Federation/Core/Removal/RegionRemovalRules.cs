@@ -26,7 +26,7 @@ public static class RegionRemovalRules
     /// <summary>Like <see cref="LocalTopics"/>, without a limit. Each name begins with a tenant and a dot.</summary>
     internal static IEnumerable<string> AllLocalTopics(FederationImage image, RegionId region, string? tenant, IEnumerable<string> present)
     {
-        var known = image.Topics.Values.Concat(image.Leaving.Values).SelectMany(topic => topic.Forks
+        var known = KnownTopics(image, region).SelectMany(topic => topic.Forks
             .Where(fork => fork.Region == region && fork.State != ForkState.Discarded).Select(fork => fork.ClusterNameOf(topic.Tenant))
             .Concat(topic.Home == region || topic.Replicas().Contains(region) ? [topic.ClusterName] : [])).ToHashSet(StringComparer.Ordinal);
 
@@ -36,6 +36,10 @@ public static class RegionRemovalRules
 
         return present.Where(name => IsWanted(name) && !known.Contains(name));
     }
+
+    /// <summary>The ledger's topics, and the deleted ones until a region has removed them. Then its clients can reuse the names.</summary>
+    internal static IEnumerable<FederatedTopic> KnownTopics(FederationImage image, RegionId region) =>
+        image.Topics.Values.Concat(image.Leaving.Values.Where(topic => !topic.RemovedFrom.Contains(region)));
 
     /// <summary>What to do about a topic that clients have created in a region, so that the region can be removed.</summary>
     internal static string HowToClear(string name, RegionId region)

@@ -29,7 +29,11 @@ public sealed record RecordPassBody(string? Reason = null);
 /// <summary>A credential with which an operator uses a tenant's records at `/kafka` and its schemas at `/registry` for some minutes, in any region.</summary>
 /// <param name="Principal">As the tenant's ACLs name it, without "User:".</param>
 /// <param name="Authorization">The value of the header Authorization. It is a secret.</param>
-public sealed record RecordPassResource(string Tenant, string Principal, bool MayWrite, DateTimeOffset Expires, string Authorization);
+public sealed record RecordPassResource(string Tenant, string Principal, bool MayWrite, DateTimeOffset Expires, string Authorization)
+{
+    /// <summary>A region that accepts the tenant's clients. Absent if the region that has issued the pass does.</summary>
+    public string? UseIn { get; init; }
+}
 
 /// <summary>An operator's request that has changed something, has tried to, or has read a tenant's records.</summary>
 /// <param name="Region">The region that has received the request.</param>

@@ -154,7 +154,11 @@ public sealed record FailoverPlan(
 /// <param name="Records">How many records the new home would lack, as far as it knows; without a mirror, all; -1 if unknown.</param>
 /// <param name="LagMs">The oldest of these records is this old; 0 if there are none, -1 if unknown.</param>
 /// <param name="AtRisk">The offsets of these records.</param>
-public sealed record PlannedFailover(string Tenant, string Topic, string? To, long Records, long LagMs, AtRiskResource[] AtRisk);
+public sealed record PlannedFailover(string Tenant, string Topic, string? To, long Records, long LagMs, AtRiskResource[] AtRisk)
+{
+    /// <summary>Why a policy does not let the topic's mirror become its home; otherwise absent.</summary>
+    public string? Refusal { get; init; }
+}
 
 /// <summary>A consumer group that would read records again in the new home.</summary>
 /// <param name="Records">How many, counted from the group's last commit; -1 if its commits have not reached the new home, so that its `auto.offset.reset` decides.</param>

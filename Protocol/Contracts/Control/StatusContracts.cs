@@ -36,6 +36,9 @@ public sealed record RegionStatus(string Name, string State, DateTimeOffset? Sin
 
     /// <summary>The region's HTTP address with TLS; absent if it has none.</summary>
     public string? Https { get; init; }
+
+    /// <summary>The HTTP and HTTPS addresses of its other machines; absent if there are none.</summary>
+    public string[]? OtherAddresses { get; init; }
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

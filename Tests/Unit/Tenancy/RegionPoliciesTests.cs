@@ -4,6 +4,7 @@ using Federation.Control.Tenants;
 using Federation.Control.Tenants.Wishes;
 using Federation.Core.Health;
 using Federation.Core.Homes;
+using Federation.Core.Removal;
 using Federation.Core.Tenancy.Policies;
 using Protocol.Contracts.Control;
 using static Federation.Core.Homes.FederationCommand;
@@ -77,6 +78,25 @@ public sealed class RegionPoliciesTests
             ],
             DataRegionChecks.Of(_ledger.Image, _ledger.Image.Tenants.Find("acme")!).Select(static finding => finding.Remedy));
         Accept(new NoteHome("acme", "stray", Guid.NewGuid()), new MoveTopic("acme", "stray", "eu"));
+    }
+
+    [Fact]
+    public void A_bundle_without_topics_is_named_too()
+    {
+        Accept(new CreateBundle("acme", "app", "app-", [], "eu", ["us"]), Rule("data-regions", "eu"));
+        var finding = Assert.Single(DataRegionChecks.Of(_ledger.Image, _ledger.Image.Tenants.Find("acme")!));
+        Assert.StartsWith("us has a mirror of bundle app,", finding.Evidence, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_topic_that_is_created_again_is_seen_while_a_lost_region_still_has_the_deleted_one()
+    {
+        IEnumerable<string> LocalIn(string region) => RegionRemovalRules.LocalTopics(_ledger.Image, new(region), null, ["acme.orders"]);
+        Accept(Topic("orders", "eu", "us"), new DeleteTopic("acme", "orders"));
+        Assert.Empty(LocalIn("eu"));
+        Accept(new NoteRemoved("acme", "orders", "eu"));
+        Assert.Single(LocalIn("eu"));
+        Assert.Empty(LocalIn("us"));
     }
 
     [Fact]

@@ -86,6 +86,8 @@ public sealed class RunningPoliciesTests(RunningRegions regions) : IClassFixture
         const string Warning = "us gets records of tenant local, although its clients may use only eu";
         await regions.RowsAsync("tenant create local --regions eu");
         Assert.DoesNotContain(Warning, (await regions.FedAsync("topic create orders --tenant local")).Errors, StringComparison.Ordinal);
+        var elsewhere = await Cli.Fed.RunAsync("schema", "list", "--tenant", "local", "--url", regions.Url("us"));
+        Assert.True(elsewhere.Code == 0 && elsewhere.Errors.Contains("Using eu", StringComparison.Ordinal), $"{elsewhere}");
         await SaysAsync("topic alter orders --tenant local --mirror us", Warning);
         await SaysAsync("topic move orders --tenant local --to us", Warning);
         await SaysAsync("bundle create app --tenant local --prefix app- --home eu --mirror us", Warning);

@@ -15,6 +15,7 @@ internal sealed class OperatorPass(Invocation run, string tenant, string? reason
 
     private readonly Lock _gate = new();
     private Task<string>? _header;
+    private string? _useIn;
     private long _requestedAt;
 
     public static Option<string?> Tenant { get; } = new(TenantUsages.Tenant)
@@ -28,7 +29,7 @@ internal sealed class OperatorPass(Invocation run, string tenant, string? reason
     };
 
     /// <summary>The HTTP address at which the pass is used.</summary>
-    public required Uri Address { get; init; }
+    public required Uri Address { get; set; }
 
     /// <summary>Adds the ways to name a tenant.</summary>
     public static void AddTo(Command command) => Array.ForEach([Tenant, TenantCredential.Option, Reason], command.Add);
@@ -49,6 +50,12 @@ internal sealed class OperatorPass(Invocation run, string tenant, string? reason
             .ConfigureAwait(false);
         var pass = new OperatorPass(run, parsed.GetValue(Tenant)!, parsed.GetValue(Reason), TimeProvider.System) { Address = address };
         await pass.HeaderAsync(cancel).ConfigureAwait(false);
+        if (region is null && pass._useIn is { } other)
+        {
+            run.Say($"the tenant may not use the region at {address.Authority}. Using {other}");
+            pass.Address = await FindAsync(run, other, cancel).ConfigureAwait(false);
+        }
+
         return pass;
     }
 
@@ -88,7 +95,9 @@ internal sealed class OperatorPass(Invocation run, string tenant, string? reason
     private async Task<string> RequestAsync(CancellationToken cancel)
     {
         using var control = run.OpenControl();
-        return (await control.SendAsync(AccessCalls.CreatePass(tenant, new(reason)), cancel).ConfigureAwait(false)).Value.Authorization;
+        var (issued, _) = await control.SendAsync(AccessCalls.CreatePass(tenant, new(reason)), cancel).ConfigureAwait(false);
+        _useIn = issued.UseIn;
+        return issued.Authorization;
     }
 
     private sealed class Adding(OperatorPass pass) : DelegatingHandler

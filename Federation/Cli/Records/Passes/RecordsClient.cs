@@ -76,6 +76,11 @@ internal sealed class RecordsClient(HttpMessageHandler handler, Uri address, Tim
                 outcome = new($"{address} answered {status} {answer.ReasonPhrase}", MayBeWritten: true);
             }
 
+            if (ExitCode.Of(status) == ExitCode.NotFound)
+            {
+                outcome = outcome with { Message = $"{outcome.Message} (at {address.Authority}; --region chooses another region)" };
+            }
+
             return (body, outcome with { Code = ExitCode.Of(status) }, answer.Headers.RetryAfter?.Delta);
         }
         catch (Exception e) when (ControlClient.IsLost(e, cancel))

@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
@@ -29,12 +30,17 @@ internal static class DataRegions
         {
             if (regions.Select(region => WhyRefused(image.Tenants.Find(tenant), region)).OfType<string>().FirstOrDefault() is { } why)
             {
-                return new([], FederationReply.Refused(FederationError.Conflict, why));
+                // A drain joins the reasons of many topics.
+                var subject = command is FederationCommand.OfMove move ? $"{NameOf(image, move)} stays: " : "";
+                return new([], FederationReply.Refused(FederationError.Conflict, subject + why));
             }
         }
 
         return decision;
     }
+
+    private static string NameOf(FederationImage image, FederationCommand.OfMove move) =>
+        image.BundleOfTopic(move.Tenant, move.Name) is { } bundle ? $"bundle {bundle.Name}" : $"topic {move.Name}";
 
     private static (string Tenant, IEnumerable<string> Regions) PlacesOf(FederationRecord record, FederationCommand command) =>
         record switch

@@ -28,13 +28,7 @@ internal sealed class TopicFinder(IFederationView ledger, LocalTopics local)
             return federated;
         }
 
-        // A repeated deletion must not find another topic.
-        if (place is null && ledger.Image.Leaving.ContainsKey(QualifiedName.Of(tenant, name)))
-        {
-            throw RefusedException.NotFound(
-                $"tenant {tenant} has no topic {name}: it is being deleted. For one that a client has created since, add --region");
-        }
-
+        var isDeleted = place is null && ledger.Image.Leaving.ContainsKey(QualifiedName.Of(tenant, name));
         var list = ledger.Image.Tenants.Find(tenant) is null ? null : await local.ListAsync(tenant, cancel, place).ConfigureAwait(false);
         if (InLedger(tenant, name, place, isChange) is { } adopted)
         {
@@ -43,6 +37,14 @@ internal sealed class TopicFinder(IFederationView ledger, LocalTopics local)
 
         var found = Array.FindAll(list?.Local ?? [], topic => topic.Name == name);
         var regions = string.Join(" and ", found.Select(static topic => topic.Region));
+
+        // A repeated deletion must not find another topic.
+        if (isDeleted && (isChange || found is []))
+        {
+            var hint = found is [] ? "" : $": it is being deleted. For the one that a client has created in {regions}, add --region";
+            throw RefusedException.NotFound($"tenant {tenant} has no topic {name}{hint}");
+        }
+
         if (found.Length > 1)
         {
             throw RefusedException.Conflict($"{regions} each have a topic {name}: choose one with --region (in the API, `region`)");

@@ -39,6 +39,12 @@ internal sealed class ServerProcess : IAsyncDisposable
             // The runtime's diagnostic sockets stay behind when a process is killed.
             Environment = { ["DOTNET_EnableDiagnostics"] = "0", [ShortLived.Key] = ShortLived.Value },
         };
+        if (command.Any(static word => word.EndsWith("Federation.Standalone.dll", StringComparison.Ordinal)))
+        {
+            // Servers read no profile, and those of earlier releases refuse a variable that they do not know.
+            start.Environment.Remove("FED_PROFILE_FILE");
+        }
+
         foreach (var (name, value) in environment ?? new Dictionary<string, string>())
         {
             start.Environment[name] = value;

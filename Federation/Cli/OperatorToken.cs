@@ -8,7 +8,7 @@ namespace Federation.Cli;
 
 /// <summary>
 /// What proves to the control API who the operator is: the token from FED_TOKEN or from the file that FED_TOKEN_FILE names, or the certificate in the files that FED_CERTIFICATE and
-/// FED_KEY name. The parameter `settings` looks up these variables; null stands for the environment of the process.
+/// FED_KEY name. The parameter `settings` looks up these variables; if it is null, they come from the environment.
 /// </summary>
 internal static class OperatorToken
 {

@@ -5,7 +5,7 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
 
-/// <summary>`fed topic …`: topics, whoever has created them.</summary>
+/// <summary>`fed topic …`: manages the topics that operators or clients have created.</summary>
 internal static class TopicCommands
 {
     private const string RpoMax = "rpo.max";

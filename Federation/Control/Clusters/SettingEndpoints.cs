@@ -53,7 +53,7 @@ internal static class SettingEndpoints
         return Answer(place, answer.Settings);
     }
 
-    /// <summary>The settings that somebody has set come first.</summary>
+    /// <summary>Lists overridden settings before defaults.</summary>
     private static IResult Answer(RegionId region, IEnumerable<SettingResource> settings)
     {
         var sorted = settings.OrderBy(static one => (one.Source == "default", one.Source != "topic"))

@@ -19,7 +19,6 @@ internal sealed class PolicyMirrors : IAsyncDisposable
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
 
     private readonly RegionId _region;
-    private readonly string _clusterName;
     private readonly IControlLedger _ledger;
     private readonly ControlNode _control;
     private readonly ClusterAdmin _cluster;
@@ -29,11 +28,11 @@ internal sealed class PolicyMirrors : IAsyncDisposable
     // The tenants, while none of them has the rule and the loop waits.
     private volatile TenantDirectory? _idleWith;
 
-    /// <param name="name">The cluster's name.</param>
+    /// <param name="ledger">The cluster's view of the ledger.</param>
     /// <param name="cluster">Owned by the caller.</param>
-    public PolicyMirrors(RegionId region, string name, IControlLedger ledger, ControlNode control, ClusterAdmin cluster, ILogger logger)
+    public PolicyMirrors(RegionId region, IControlLedger ledger, ControlNode control, ClusterAdmin cluster, ILogger logger)
     {
-        (_region, _clusterName, _ledger, _control, _cluster) = (region, name, ledger, control, cluster);
+        (_region, _ledger, _control, _cluster) = (region, ledger, control, cluster);
         _loop = new("mirroring new topics", RetryAfter, cluster.Clock, logger);
         ledger.Changed += WakeForTenants;
         _loop.Start(RunAsync);
@@ -69,7 +68,7 @@ internal sealed class PolicyMirrors : IAsyncDisposable
         }
 
         // This cluster may have a copy of a tenant that lives on another one.
-        tenants.RemoveWhere(tenant => before.PlacementOf(_region, tenant) != _clusterName);
+        tenants.RemoveWhere(tenant => !before.Holds(tenant));
         try
         {
             var present = await _cluster.ListAsync(cancel, tenants.Count == 1 ? $"{tenants.First()}." : null).ConfigureAwait(false);

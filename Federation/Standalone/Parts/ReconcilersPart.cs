@@ -26,7 +26,7 @@ internal sealed class ReconcilersPart : IRegionPart
         var (ledger, logger) = (context.Ledger, context.Logger("control"));
         var cluster = new ClusterAdmin(context.Cluster, clock);
         Topics = new(context.Region, ledger, cluster, logger);
-        _policies = new(context.Region, member.Name, ledger, whole.Federation.Control, cluster, logger);
+        _policies = new(context.Region, ledger, whole.Federation.Control, cluster, logger);
         _running =
         [
             cluster,

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Federation.Control.Topics.Inventory;
 
 /// <summary>Keeps a control node's list of the topics without a mirror up to date. Standbys run it too.</summary>
-public sealed class InventoryRefresher : IAsyncDisposable
+internal sealed class InventoryRefresher : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(30);

@@ -488,6 +488,9 @@ public static partial class Limits
     /// <summary>An operator's pass for a tenant's records, as a header.</summary>
     public const int MaxRecordPassChars = 2048;
 
+    /// <summary>Grants that a tenant gives for its topics, and shared topics that it attaches.</summary>
+    public const int MaxGrantsPerTenant = 2000;
+
     /// <summary>Rules for single sign-on in a federation.</summary>
     public const int MaxSignInRules = 2000;
 

@@ -33,6 +33,8 @@ internal static class ControlEntry
         ("rolesClaimed", typeof(FederationRecord.RolesClaimed)),
         ("linkProcessesChanged", typeof(FederationRecord.LinkProcessesChanged)),
         ("linkLimitSet", typeof(FederationRecord.LinkLimitSet)),
+        ("grantSet", typeof(FederationRecord.GrantSet)),
+        ("grantEnded", typeof(FederationRecord.GrantEnded)),
         ("signInRulesChanged", typeof(FederationRecord.SignInRulesChanged)),
         ("signInsChanged", typeof(FederationRecord.SignInsChanged)),
         ("quotaChanged", typeof(FederationRecord.QuotaChanged)),
@@ -152,6 +154,8 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.RolesClaimed))]
 [JsonSerializable(typeof(FederationRecord.LinkProcessesChanged))]
 [JsonSerializable(typeof(FederationRecord.LinkLimitSet))]
+[JsonSerializable(typeof(FederationRecord.GrantSet))]
+[JsonSerializable(typeof(FederationRecord.GrantEnded))]
 [JsonSerializable(typeof(FederationRecord.SignInRulesChanged))]
 [JsonSerializable(typeof(FederationRecord.SignInsChanged))]
 [JsonSerializable(typeof(FederationRecord.QuotaChanged))]

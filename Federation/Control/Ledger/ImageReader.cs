@@ -69,6 +69,9 @@ internal static class ImageReader
                 case nameof(FederationImage.Tenants):
                     image = image with { Tenants = ReadPart(ref reader, image.Tenants) };
                     break;
+                case nameof(FederationImage.Grants):
+                    image = image with { Grants = ReadPart(ref reader, image.Grants) };
+                    break;
                 case nameof(FederationImage.SignInRules):
                     image = image with { SignInRules = ReadPart(ref reader, image.SignInRules) };
                     break;

@@ -49,6 +49,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.LinkProcessesChanged or FederationRecord.LinkLimitSet => SeveralClusters,
         FederationRecord.PasswordImported or FederationRecord.ClientsRouted => Guarantees,
         FederationRecord.PolicySet { Policy: { Mirrors: not null } or { DataRegions: not null } } => Guarantees,
+        FederationRecord.GrantSet or FederationRecord.GrantEnded or FederationRecord.PolicySet { Policy.Sharing: not null } => Guarantees,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.SignInRulesChanged or FederationRecord.SignInsChanged => Guarantees,
         FederationRecord.OfDrill or FederationRecord.SlotReused => Guarantees,

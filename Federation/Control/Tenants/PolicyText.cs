@@ -66,6 +66,7 @@ internal static class PolicyText
         Add(TopicPolicy.ValueSchemaRule, Word(policy.ValueSchema, Registered));
         Add(TopicPolicy.MirrorsRule, policy.Mirrors is "" ? Any : policy.Mirrors);
         Add(TopicPolicy.DataRegionsRule, policy.DataRegions);
+        Add(TopicPolicy.SharingRule, policy.Sharing switch { true => "on", false => "off", null => null });
         return rules;
 
         static string? Amount(long? bytes) => bytes is { } known ? Quantity.Text(known, isBytes: true, isRate: false) : null;
@@ -95,6 +96,7 @@ internal static class PolicyText
         TopicPolicy.MirrorsRule when Choice.Find(text, Any) is not null => policy with { Mirrors = "" },
         TopicPolicy.MirrorsRule when Regions(text) is { } regions => policy with { Mirrors = regions },
         TopicPolicy.DataRegionsRule when Regions(text) is { } regions => policy with { DataRegions = regions },
+        TopicPolicy.SharingRule when Choice.Find(text, "on", "off") is { } word => policy with { Sharing = word == "on" },
         _ => null,
     };
 
@@ -107,6 +109,7 @@ internal static class PolicyText
         TopicPolicy.KeySchemaRule or TopicPolicy.ValueSchemaRule => "registered or any",
         TopicPolicy.MirrorsRule => "regions, as us,ap, or any",
         TopicPolicy.DataRegionsRule => "regions, as eu,us",
+        TopicPolicy.SharingRule => "on or off",
         _ => "names of topics, as orders-*,billing-*",
     };
 

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Federation.Core.Homes;
 
 public abstract partial record FederationCommand
@@ -23,5 +25,10 @@ public abstract partial record FederationCommand
     public sealed record AddWriters(string Tenant, string Name, IReadOnlyList<string> Regions) : FederationCommand;
 
     /// <summary>Deletes an active-active topic with all its regional topics.</summary>
-    public sealed record PartRegions(string Tenant, string Name) : FederationCommand;
+    public sealed record PartRegions(string Tenant, string Name) : FederationCommand
+    {
+        /// <summary>The topic is deleted although other tenants read it.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool EndsGrants { get; init; }
+    }
 }

@@ -47,7 +47,12 @@ public abstract partial record FederationCommand
     public sealed record AddPartitions(string Tenant, string Name, int Partitions) : FederationCommand;
 
     /// <summary>Gives a topic up: from now on it is no topic of the tenant's. The host that obeys the ledger removes it from the clusters.</summary>
-    public sealed record DeleteTopic(string Tenant, string Name) : FederationCommand;
+    public sealed record DeleteTopic(string Tenant, string Name) : FederationCommand
+    {
+        /// <summary>The topic is deleted although other tenants read it.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool EndsGrants { get; init; }
+    }
 
     /// <summary>The topic stands in its home, under this id of the home's cluster.</summary>
     public sealed record NoteHome(string Tenant, string Name, Guid TopicId) : FederationCommand

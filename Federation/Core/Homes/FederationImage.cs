@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Grants;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -47,6 +48,10 @@ public sealed record FederationImage
 
     /// <summary>The tenants with their credentials.</summary>
     public TenantDirectory Tenants { get; init; } = TenantDirectory.Initial;
+
+    /// <summary>The topics that tenants share, by reader. The image of one cluster has all of them.</summary>
+    public ImmutableSortedDictionary<string, ImmutableArray<TopicGrant>> Grants { get; init; } =
+        ImmutableSortedDictionary.Create<string, ImmutableArray<TopicGrant>>(StringComparer.Ordinal);
 
     /// <summary>The rules for single sign-on, by name.</summary>
     public ImmutableSortedDictionary<string, SignOn.SignInRule> SignInRules { get; init; } =

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.Bundles;
 using Federation.Core.Clusters;
+using Federation.Core.Grants;
 using Federation.Core.Regions;
 using Federation.Core.Removal;
 using Federation.Core.Tenancy;
@@ -54,6 +55,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         command = command is FederationCommand.FailOverTopic failover ? MoveRules.WithoutOldEvidence(Image, failover) : command;
         var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = DataRegions.Check(Image, command, members.Decide(MirrorPolicy.Complete(Image, command)));
+        decision = GrantConflicts.Check(Image, command, decision);
         decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, decision), now);
         decision = Clients.ClientRules.WithFailover(Image, WriteGuards.GuardRules.Mark(Image, command, decision), now);
         decision = Drills.DrillRules.WithFailover(Image, decision);
@@ -116,6 +118,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.ClaimRoles claim => ActiveRoles.Decide(Image, claim),
         FederationCommand.ChangeLinkProcesses change => Links.LinkRules.Decide(Image, change),
         FederationCommand.SetLinkLimit set => Links.LinkRules.Decide(Image, set),
+        FederationCommand.GrantTopic grant => GrantRules.Decide(Image, grant),
+        FederationCommand.RevokeTopic revoke => GrantRules.Decide(Image, revoke),
+        FederationCommand.AttachTopic attach => GrantRules.Decide(Image, attach),
+        FederationCommand.DetachTopic detach => GrantRules.Decide(Image, detach),
         FederationCommand.ChangeSignInRules change => SignOn.SignOnDecisions.Decide(Image, change),
         FederationCommand.BeginSignIn begin => SignOn.SignOnDecisions.Decide(Image, begin, now),
         FederationCommand.EndSignIns end => SignOn.SignOnDecisions.Decide(Image, end),
@@ -135,7 +141,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     /// <summary>Applies a record of the log. Never refuses; what is outdated changes nothing but the version.</summary>
     public void Apply(FederationRecord record)
     {
-        var image = Image with
+        var image = GrantRules.Before(Image, record) with
         {
             Version = Image.Version + 1,
             CompletedCommands = record.Completes is { } command ? CompletedCommand.Add(Image.CompletedCommands, command) : Image.CompletedCommands,
@@ -172,6 +178,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.RolesClaimed claimed => ActiveRoles.Apply(image, claimed),
             FederationRecord.LinkProcessesChanged changed => Links.LinkRules.Apply(image, changed),
             FederationRecord.LinkLimitSet set => Links.LinkRules.Apply(image, set),
+            FederationRecord.GrantSet set => GrantRules.Apply(image, set),
+            FederationRecord.GrantEnded ended => GrantRules.Without(image, ended.Grant),
             FederationRecord.SignInRulesChanged changed => SignOn.SignOnDecisions.Apply(image, changed),
             FederationRecord.SignInsChanged changed => SignOn.SignOnDecisions.Apply(image, changed),
             FederationRecord.OnboardingStarted started => Onboarding.OnboardingRules.Apply(image, started),

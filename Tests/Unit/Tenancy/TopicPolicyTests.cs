@@ -30,7 +30,7 @@ public sealed class TopicPolicyTests
     [Fact]
     public void Every_rule_can_be_removed()
     {
-        var all = new TopicPolicy(true, true, 1, 1, "a", true, true, 1) { Mirrors = "us", DataRegions = "eu,us" };
+        var all = new TopicPolicy(true, true, 1, 1, "a", true, true, 1) { Mirrors = "us", DataRegions = "eu,us", Sharing = false };
         Assert.Equal(TopicPolicy.None, TopicPolicy.Rules.Aggregate(all, static (policy, rule) => policy.Without(rule)));
         Assert.All(TopicPolicy.Rules, rule => Assert.NotEqual(all, all.Without(rule)));
     }

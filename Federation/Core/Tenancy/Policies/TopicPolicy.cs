@@ -33,6 +33,7 @@ public sealed record TopicPolicy(
     public const string ValueSchemaRule = "value-schema";
     internal const string MirrorsRule = "mirrors";
     internal const string DataRegionsRule = "data-regions";
+    internal const string SharingRule = "sharing";
 
     /// <summary>The <see cref="MaxRetentionMs"/> of a topic without a limit, whose tenant has one.</summary>
     public const long AnyRetention = long.MaxValue;
@@ -46,7 +47,7 @@ public sealed record TopicPolicy(
     public static ImmutableArray<string> Rules { get; } =
     [
         AllAcksRule, IdempotenceRule, MaxBatchRule, MaxRecordRule, MaxRetentionRule, NamesRule, KeySchemaRule, ValueSchemaRule,
-        MirrorsRule, DataRegionsRule,
+        MirrorsRule, DataRegionsRule, SharingRule,
     ];
 
     /// <summary>The regions in which new topics get mirrors, separated by commas. Empty exempts a topic from its tenant's rule.</summary>
@@ -57,6 +58,10 @@ public sealed record TopicPolicy(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? DataRegions { get; init; }
 
+    /// <summary>Whether the tenant may grant topics to other tenants, and attach theirs.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Sharing { get; init; }
+
     /// <summary>The rules of this policy, and those of the other one that this policy does not have.</summary>
     public TopicPolicy Or(TopicPolicy other) => new(
         AllAcks ?? other.AllAcks, Idempotence ?? other.Idempotence, MaxBatchBytes ?? other.MaxBatchBytes, MaxRetentionMs ?? other.MaxRetentionMs, Names ?? other.Names,
@@ -64,6 +69,7 @@ public sealed record TopicPolicy(
     {
         Mirrors = Mirrors ?? other.Mirrors,
         DataRegions = DataRegions ?? other.DataRegions,
+        Sharing = Sharing ?? other.Sharing,
     };
 
     /// <summary>The policy without one of its rules.</summary>
@@ -79,6 +85,7 @@ public sealed record TopicPolicy(
         ValueSchemaRule => this with { ValueSchema = null },
         MirrorsRule => this with { Mirrors = null },
         DataRegionsRule => this with { DataRegions = null },
+        SharingRule => this with { Sharing = null },
         _ => this,
     };
 

@@ -142,6 +142,7 @@ internal static class RemovalCommands
     {
         Output.Print(removal, RemovalJson.Default.RemovalResource, format, ["STEP", "TENANT", "TOPIC", "STATE"],
             removal.Steps.Select(static step => new[] { step.Action, step.Tenant ?? "-", step.Topic ?? "-", step.State }), to);
+        Array.ForEach(removal.Warnings ?? [], static warning => Output.Say($"fed: warning: {warning}"));
         if (removal is { Steps: [], Unfinished: null })
         {
             Output.Say($"nothing is left to remove in {removal.Region}");

@@ -33,6 +33,7 @@ internal static class TopicCommands
         topic.Add(MoveCommands.BuildMove());
         topic.Add(RemovalCommands.BuildWriter());
         topic.Add(ReplicaCommands.BuildReassign(Name, Tenant));
+        Array.ForEach(GrantCommands.Build(), topic.Add);
         return topic;
     }
 
@@ -170,7 +171,7 @@ internal static class TopicCommands
     private static void PrintSettings(TopicResource topic)
     {
         var to = Output.IsTerminal(Console.Out) ? Console.Out : Console.Error;
-        to.WriteLine($"\nFailover: {topic.Failover ?? "manual"}");
+        to.WriteLine(topic.SharedFrom is null ? $"\nFailover: {topic.Failover ?? "manual"}" : "");
         foreach (var part in topic.RegionalTopics ?? [topic])
         {
             to.WriteLine($"Settings{(topic.RegionalTopics is null ? "" : $" of {part.Name}")}:{(part.Configs.Count == 0 ? " the cluster's defaults" : "")}");
@@ -200,7 +201,8 @@ internal static class TopicCommands
         return list.Does(async (client, parsed, format, cancel) =>
         {
             var call = TopicCalls.List(
-                parsed.GetValue(Tenant), local: !parsed.GetValue(federated), sort: parsed.GetValue(sort), hidesCommitLogs: true);
+                parsed.GetValue(Tenant), local: !parsed.GetValue(federated), sort: parsed.GetValue(sort), hidesCommitLogs: true,
+                shared: !parsed.GetValue(federated));
             var (topics, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             TopicResource[] all = [.. topics.Topics, .. (topics.Local ?? []).Select(RowOf)];
             PrintTable(parsed, topics, ControlJson.Default.TopicList, all, format);
@@ -239,7 +241,7 @@ internal static class TopicCommands
             if (format == Output.Table)
             {
                 PrintSettings(topic);
-                await PrintTiersAsync(client, topic, cancel).ConfigureAwait(false);
+                await (topic.SharedFrom is null ? PrintTiersAsync(client, topic, cancel) : Task.CompletedTask).ConfigureAwait(false);
             }
 
             if (partitions is not null && format == Output.Table)
@@ -308,16 +310,23 @@ internal static class TopicCommands
     private static Command Delete()
     {
         var yes = new Option<bool>("--yes") { Description = "Do not ask" };
-        var delete = new Command("delete", "Removes a topic and its records in all regions") { Name, Tenant, Region, yes };
+        var endGrants = new Option<bool>("--end-grants") { Description = "Delete it although it is shared with other tenants" };
+        var delete = new Command("delete", "Removes a topic and its records in all regions") { Name, Tenant, Region, yes, endGrants };
         return delete.Does(async (client, parsed, format, cancel) =>
         {
+            if (!parsed.GetValue(yes) && !Console.IsInputRedirected)
+            {
+                await GrantCommands.NameReadersAsync(client, parsed.GetValue(Tenant), parsed.GetValue(Name)!, cancel).ConfigureAwait(false);
+            }
+
             var where = parsed.GetValue(Region) is { } region ? $"{region} and in its mirrors" : "all regions";
             if (!parsed.GetValue(yes) && !IsSure(parsed.GetValue(Name)!, "delete", $"it and its records in {where}"))
             {
                 return ExitCode.Error;
             }
 
-            var call = TopicCalls.Delete(parsed.GetValue(Name)!, parsed.GetValue(Tenant), parsed.GetValue(Region));
+            var call = TopicCalls.Delete(
+                parsed.GetValue(Name)!, parsed.GetValue(Tenant), parsed.GetValue(Region), parsed.GetValue(endGrants));
             var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             if (format == Output.Json)
             {

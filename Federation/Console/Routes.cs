@@ -14,6 +14,7 @@ internal static class Routes
         ["/console/doctor"] = typeof(DoctorPage),
         ["/console/topics"] = typeof(TopicsPage),
         ["/console/topic"] = typeof(TopicPage),
+        ["/console/shared-topics"] = typeof(SharedTopicsPage),
         ["/console/record"] = typeof(RecordPage),
         ["/console/bundles"] = typeof(BundlesPage),
         ["/console/bundle"] = typeof(BundlePage),

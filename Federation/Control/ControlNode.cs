@@ -89,6 +89,9 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     /// <summary>Takes over topics that clusters have already.</summary>
     internal TopicAdoption Adoption => field ??= new(this, ledger, options);
 
+    /// <summary>Shares topics between tenants.</summary>
+    internal Grants.GrantAdmin Grants => field ??= new(this, ledger, options);
+
     /// <summary>Makes existing clusters tenants.</summary>
     internal Importing.TenantImports Imports { get; } = new(ledger, options);
 
@@ -400,9 +403,12 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     }
 
     /// <summary>Deletes a topic, and waits until no cluster has it.</summary>
-    public async Task<ControlOutcome> DeleteTopicAsync(string tenant, string name, CancellationToken cancel)
+    public Task<ControlOutcome> DeleteTopicAsync(string tenant, string name, CancellationToken cancel) =>
+        DeleteTopicAsync(new(tenant, name), cancel);
+
+    internal async Task<ControlOutcome> DeleteTopicAsync(FederationCommand.DeleteTopic command, CancellationToken cancel)
     {
-        var reply = await ledger.ExecuteAsync(new FederationCommand.DeleteTopic(tenant, name), cancel).ConfigureAwait(false);
+        var reply = await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
         if (reply is not { Error: FederationError.None, Topic: { } topic })
         {
             return new(reply.Error, reply.Message, null, true);

@@ -304,6 +304,7 @@ public sealed partial class ConsoleTests(ConsoleFederation federation) : IClassF
         .. "policies clients regions".Split(' ').Select(tab => $"/console/tenant?tenant={tenant}&tab={tab}"),
         "/console/drills", "/console/bundles", "/console/regions", "/console/clusters", "/console/cluster?cluster=eu",
         $"/console/topic?tenant={tenant}&topic={topic}&tab=regions",
+        $"/console/topic?tenant={tenant}&topic={topic}&tab=readers", "/console/shared-topics",
         $"/console/record?tenant={tenant}&topic={topic}&partition=0&offset=0",
         $"/console/group?tenant={tenant}&group={Uri.EscapeDataString(group)}",
         $"/console/dead-letter-topic?tenant={tenant}&topic=dlq.{topic}",

@@ -68,7 +68,7 @@ internal static class ApplyCommand
 
                 // One request per tenant, so that many tenants do not exceed the time limit of one request.
                 var done = new List<ApplyResult>();
-                foreach (var wish in wishes.Where(w => plan.Changes.Any(c => c.Tenant == w.Name)))
+                foreach (var wish in InSteps([.. wishes.Where(w => plan.Changes.Any(c => c.Tenant == w.Name))]))
                 {
                     var (result, status) = await SendAsync(client, [wish], isDryRun: false, cancel).ConfigureAwait(false);
                     if (result.Problems is [var problem, ..])
@@ -106,6 +106,16 @@ internal static class ApplyCommand
                 return code;
             });
     }
+
+    /// <summary>A grant needs both tenants and the topic, and an attachment needs the grant.</summary>
+    private static IEnumerable<TenantWish> InSteps(TenantWish[] wishes) =>
+    [
+        .. wishes.Select(static wish => wish with { Grants = null, Attachments = null }),
+        .. from wish in wishes where wish.Grants is not null select new TenantWish { Name = wish.Name, Grants = wish.Grants },
+        .. from wish in wishes
+           where wish.Attachments is not null
+           select new TenantWish { Name = wish.Name, Attachments = wish.Attachments },
+    ];
 
     /// <summary>Asks what would change. A federation can have more tenants than fit into one request.</summary>
     private static async Task<ApplyResult> PlanAsync(ControlClient client, TenantWish[] wishes, CancellationToken cancel)

@@ -171,7 +171,8 @@ internal sealed partial class TenantFile
         var before = _mistakes.Count;
         string? tenant = null, plan = null;
         string[]? regions = null, clusters = null, credentials = null;
-        Dictionary<string, string>? quotas = null, policies = null;
+        Dictionary<string, string>? quotas = null, policies = null, attachments = null;
+        Dictionary<string, string[]>? grants = null;
         TopicWish[]? topics = null;
         BundleWish[]? bundles = null;
         AclBody[]? acls = null;
@@ -194,6 +195,9 @@ internal sealed partial class TenantFile
             ["topics"] = value => topics = [.. Entries(value, "topics").Select(e => Topic(e.Name, e.Value))],
             ["bundles"] = value => bundles = [.. Entries(value, "bundles").Select(e => Bundle(e.Name, e.Value))],
             ["acls"] = value => acls = Acls(value),
+            ["grants"] = value =>
+                grants = Entries(value, "grants").ToDictionary(static e => e.Name, e => List(e.Value, $"grants/{e.Name}")),
+            ["attachments"] = value => attachments = Texts(value, "attachments", "OWNER/TOPIC, as shop/orders"),
             ["policies"] = value => policies = Texts(value, "policies", PolicyValue),
             ["topic-policies"] = value => topicPolicies = Entries(value, "topic-policies").ToDictionary(static e => e.Name, e => Texts(e.Value, $"topic-policies/{e.Name}", PolicyValue)),
         });
@@ -208,6 +212,7 @@ internal sealed partial class TenantFile
             {
                 Name = tenant, Plan = plan, Regions = regions, Clusters = clusters, Quotas = quotas, ApplicationQuotas = applications, Topics = topics, Credentials = credentials,
                 Principals = principals.Count > 0 ? principals : null, Acls = acls, Policies = policies, TopicPolicies = topicPolicies, Bundles = bundles,
+                Grants = grants, Attachments = attachments,
             };
             _tenants.Add(new(_file, wish, _lines));
         }

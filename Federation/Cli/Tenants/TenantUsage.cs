@@ -33,7 +33,7 @@ internal static class TenantUsages
     {
         "audit" or "bundle list" or "clients list" or "clients rules" or "dlq list" or "doctor" or "drill list" or "export" or "group list"
             or "mirror processes" or "mirror status" or "mirror verify" or "moves" or "quota show" or "tenant moves" or "topic list"
-            or "traffic" or "usage" => TenantUsage.Filter,
+            or "topic grants" or "traffic" or "usage" => TenantUsage.Filter,
         "apply" or "clients switch" or "failover" or "failover plan" or "region drain" or "restore" => TenantUsage.Wide,
         "client-config" or "profile create" or "profile set" => TenantUsage.Explicit,
 

@@ -29,6 +29,10 @@ internal static partial class TenantYaml
             ("topics", tenant.Topics is { Length: > 0 } topics ? Map(MappingStyle.Block, topics.Select(static topic => (topic.Name!, Topic(topic)))) : null),
             ("credentials", Lines(tenant.Credentials?.Select(name => Credential(name, tenant.Principals?.GetValueOrDefault(name))))),
             ("acls", Lines(tenant.Acls?.Select(Acl))),
+            ("grants", tenant.Grants is { } grants
+                ? Map(MappingStyle.Block, grants.Select(static topic => (topic.Key, Line(topic.Value.Select(Text)))))
+                : null),
+            ("attachments", Texts(tenant.Attachments)),
             ("policies", Texts(tenant.Policies)),
             ("topic-policies", tenant.TopicPolicies is { Count: > 0 } rules ? Map(MappingStyle.Block, rules.Select(static topic => (topic.Key, Texts(topic.Value)))) : null));
 

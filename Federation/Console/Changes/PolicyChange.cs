@@ -19,6 +19,7 @@ internal static class PolicyChange
         ("topic-names", "Names of topics", "Such as orders-*,billing-*."),
         ("key-schema", "Schema of keys", "registered or any."),
         ("value-schema", "Schema of values", "registered or any."),
+        ("sharing", "Shared topics", "on or off. With off, the tenant can neither grant nor attach topics."),
     ];
 
     public static Change Describe(Visit visit, Form form)

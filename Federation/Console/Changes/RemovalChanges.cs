@@ -22,7 +22,8 @@ internal static class RemovalChanges
                 var rules = (await visit.Api.TryGetAsync(ClientCalls.Rules(tenant)))?.Rules ?? [];
                 var warnings = rules.Where(rule => rule.To == region)
                     .Select(rule => $"A {rule.Kind} sends clients to {region}. They cannot use a topic that the region does not have.");
-                return await PlanAsync(visit, call) with { Notes = [.. warnings.Distinct()] };
+                var plan = await PlanAsync(visit, call);
+                return plan with { Notes = [.. plan.Notes, .. warnings.Distinct()] };
             },
             Run = () => RemoveAsync(visit, call, "The mirror is removed"),
         };
@@ -93,5 +94,6 @@ internal static class RemovalChanges
     }
 
     private static Outcome WithSteps(Outcome outcome, RemovalResource removal) =>
-        outcome.WithTable("Step|Tenant|Topic|State", removal.Steps, static step => [step.Action, step.Tenant, step.Topic, step.State]);
+        (outcome with { Notes = [.. outcome.Notes, .. removal.Warnings ?? []] })
+            .WithTable("Step|Tenant|Topic|State", removal.Steps, static step => [step.Action, step.Tenant, step.Topic, step.State]);
 }

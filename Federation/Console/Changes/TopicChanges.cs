@@ -53,9 +53,14 @@ internal static class TopicChanges
         var topic = await FindAsync(visit);
         var regions = string.Join(", ", topic.Mirrors.Prepend(topic.Home));
         var description = $"This deletes the topic with all its records in {regions}. It cannot be undone.";
+        var grants = (await visit.Api.TryGetAsync(GrantCalls.List(topic.Tenant, topic.Name)))?.Grants ?? [];
+        var attached = grants.Where(one => one.Owner == topic.Tenant && one.Alias is not null);
+        var readers = string.Join(", ", attached.Select(static one => one.Reader).Distinct());
+        var endsGrants = readers is not "" && form.Check("end-grants", "End the sharing", $"These tenants lose the topic: {readers}.");
         return new($"Delete {topic.Name}", description, "Delete topic", AddressOf(topic))
         {
-            Command = new FedCommand("topic delete", topic.Name).With("--tenant", topic.Tenant).With("--region", RegionOf(topic)),
+            Command = new FedCommand("topic delete", topic.Name).With("--tenant", topic.Tenant).With("--region", RegionOf(topic))
+                .WithFlag("--end-grants", endsGrants),
             Confirmation = topic.Name,
             Preview = async () =>
             {
@@ -67,7 +72,8 @@ internal static class TopicChanges
                 };
             },
             Run = async () => OutcomeOf(
-                await visit.Api.SendAsync(TopicCalls.Delete(topic.Name, topic.Tenant, RegionOf(topic))), $"Topic {topic.Name} is deleted")
+                await visit.Api.SendAsync(TopicCalls.Delete(topic.Name, topic.Tenant, RegionOf(topic), endsGrants)),
+                $"Topic {topic.Name} is deleted")
                 with { Next = ("Show the topics", "/console/topics") },
         };
     }

@@ -11,6 +11,8 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     private const int MaxReasonChars = 200;
 
     private readonly SortedSet<string> _concerned = new(StringComparer.Ordinal);
+    private readonly List<(string Tenant, string What)> _changes = [];
+    private ILookup<string, string>? _changesByTenant;
 
     public Operator Operator => who;
 
@@ -26,7 +28,8 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     public IReadOnlyCollection<string> Concerned => _concerned;
 
     /// <summary>What the request has changed for each tenant, for the audit log; empty if its path and its body say that.</summary>
-    public ILookup<string, string> Changes { get; private set; } = Array.Empty<string>().ToLookup(static tenant => tenant);
+    public ILookup<string, string> Changes =>
+        _changesByTenant ??= _changes.ToLookup(static change => change.Tenant, static change => change.What);
 
     /// <summary>Why the operator sends the request, for the audit log; null if no reason was given.</summary>
     public string? Reason
@@ -100,8 +103,17 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     /// <summary>Notes what a request has changed that can be about many tenants. Each of them sees its own changes in the audit log.</summary>
     public void NoteChanges(IEnumerable<(string Tenant, string What)> changes)
     {
-        Changes = changes.ToLookup(static change => change.Tenant, static change => change.What);
+        _changes.AddRange(changes);
+        _changesByTenant = null;
         Changes.ToList().ForEach(tenant => Note(tenant.Key));
+    }
+
+    /// <summary>Notes a change of a grant that was made. Both tenants see it, although the caller may manage only one.</summary>
+    public void NoteSharing(string verb, Protocol.Contracts.Control.GrantResource grant)
+    {
+        var what = $"{verb} {grant.Owner}/{grant.Topic} for {grant.Reader}";
+        NoteChanges([(grant.Owner, what), (grant.Reader, what)]);
+        _concerned.UnionWith([grant.Owner, grant.Reader]);
     }
 
     /// <summary>Lets a tenant's operators see this request in the audit log, unless the caller does not manage the tenant.</summary>

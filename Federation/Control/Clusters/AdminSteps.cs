@@ -81,8 +81,11 @@ internal sealed class AdminSteps(LocalCluster cluster)
                     new() { Settings = await EffectiveSettings.OfTopicAsync(calls, topic, cancel).ConfigureAwait(false) },
                 AdminCall.ReadBrokerSettings(var id) =>
                     new() { Settings = await EffectiveSettings.OfBrokerAsync(calls, id, cancel).ConfigureAwait(false) },
-                AdminCall.ReadMembers(var group) =>
-                    new() { Members = await GroupMembers.ReadAsync(calls, brokers, cluster.Region, group, cancel).ConfigureAwait(false) },
+                AdminCall.ReadMembers(var group) => new()
+                {
+                    Members = await GroupMembers.ReadAsync(calls, brokers, cluster.Region, group, cluster.Image, cancel)
+                        .ConfigureAwait(false),
+                },
                 _ => throw RefusedException.Invalid($"{call.GetType().Name} is not known here"),
             };
         }

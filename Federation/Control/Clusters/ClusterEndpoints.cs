@@ -1,4 +1,5 @@
 using Federation.Control.Access;
+using Federation.Control.Grants;
 using Federation.Control.Http;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
@@ -44,8 +45,10 @@ internal static class ClusterEndpoints
         {
             var (control, whose) = (options.Control, tenant ?? DevelopmentTenant);
             var place = new RegionId(Parameters.RegionOf(region, control.Tenants.Ledger.Image) ?? options.Region.Name);
-            var call = new AdminCall.ReadPartitions(QualifiedName.Of(whose, control.ActiveActive.NameIn(place, whose, name)));
-            IResult Show(PartitionList? list) => list is not null ? Results.Json(list, ClusterJson.Default.PartitionList)
+            var image = control.Tenants.Ledger.Image;
+            var call = new AdminCall.ReadPartitions(Aliases.Resolve(image, whose, control.ActiveActive.NameIn(place, whose, name)));
+            IResult Show(PartitionList? list) => list is not null && !Aliases.IsAbsent(image, whose, name, place)
+                ? Results.Json(list, ClusterJson.Default.PartitionList)
                 : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no topic {name} in {place}");
             return place != options.Region
                 ? Show((await control.Admin.AskAsync(place, whose, call, cancel).ConfigureAwait(false)).Partitions)
@@ -76,6 +79,7 @@ internal static class ClusterEndpoints
     private static string? NameOf(RegionHttpOptions options, string? topic, string? tenant)
     {
         var whose = tenant ?? DevelopmentTenant;
+        Aliases.CheckOwn(options.Control.Tenants.Ledger.Image, whose, topic ?? "");
         return topic is null ? null : $"{whose}.{options.Control.ActiveActive.NameIn(options.Region, whose, topic)}";
     }
 

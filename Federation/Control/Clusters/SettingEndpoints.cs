@@ -1,7 +1,9 @@
 using Federation.Control.Access;
+using Federation.Control.Grants;
 using Federation.Control.Groups;
 using Federation.Control.Http;
 using Federation.Core.Clusters;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
@@ -25,7 +27,15 @@ internal static class SettingEndpoints
     private static async Task<IResult> OfTopicAsync(
         RegionHttpOptions options, string tenant, string name, string? region, CancellationToken cancel)
     {
-        var control = options.Control;
+        var (control, image) = (options.Control, options.Control.Tenants.Ledger.Image);
+        if (image.AttachedAs(tenant, name) is { } grant)
+        {
+            // A mirror on the reader's cluster follows the settings of the owner's topic.
+            (tenant, name) = (grant.Owner, grant.Topic);
+            region = GrantResources.RegionsOf(image, grant).Select(static one => one.Name).FirstOrDefault(one => one == (region ?? one))
+                ?? throw RefusedException.NotFound($"tenant {grant.Reader} has no topic {grant.Alias} in {region ?? "any region"}");
+        }
+
         var found = await control.Finder.FindAsync(tenant, name, region, isChange: false, cancel).ConfigureAwait(false);
         var topic = found.Parts.MinBy(part => part.Home != (found.Region ?? options.Region))!;
         var place = found.Region ?? topic.Home;

@@ -1,6 +1,7 @@
 using System.Text;
 using Federation.Control.Groups;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Kernel;
 using Protocol.Contracts.Control;
 using Protocol.Wire.Records;
@@ -32,6 +33,11 @@ internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, Foun
             var name = body.To ?? origin?.Topic ?? throw RefusedException.Invalid($"the headers of {letters.Name}:{position} do not say where it comes from; name a topic with --to");
             rules.CheckWrite(name);
             var topic = await FindAsync(name, cancel).ConfigureAwait(false);
+            if (topic.Grant is not null)
+            {
+                throw RefusedException.Forbidden($"{name} is a shared topic, which {tenant} can only read; name another one with --to");
+            }
+
             var record = await OriginalAsync(position, letter, origin, cancel).ConfigureAwait(false);
 
             // In its own topic, a record returns to the partition that its producer chose, whatever partitioner that has.
@@ -65,8 +71,9 @@ internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, Foun
     {
         if (!_topics.TryGetValue(name, out var topic))
         {
-            _topics[name] = topic = await regions.FindWritableAsync(letters.Region, tenant, name, cancel).ConfigureAwait(false)
-                ?? await _reader.FindAsync(tenant, name, region: null, cancel).ConfigureAwait(false);
+            var isShared = regions.Image.AttachedAs(tenant, name) is not null;
+            topic = isShared ? null : await regions.FindWritableAsync(letters.Region, tenant, name, cancel).ConfigureAwait(false);
+            _topics[name] = topic ??= await _reader.FindAsync(tenant, name, region: null, cancel).ConfigureAwait(false);
         }
 
         return topic.Name != letters.Name ? topic : throw RefusedException.Invalid("dead letters cannot be replayed to their own topic");

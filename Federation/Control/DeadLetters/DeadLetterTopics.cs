@@ -1,6 +1,8 @@
+using Federation.Control.Grants;
 using Federation.Control.Groups;
 using Federation.Control.Regions;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Kernel;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -30,6 +32,13 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
     /// <summary>Finds a topic: in the named region, else in its home, else in the only region that has it.</summary>
     public async Task<FoundTopic> FindAsync(string tenant, string name, RegionId? region, CancellationToken cancel)
     {
+        if (regions.Image.AttachedAs(tenant, name) is { } grant)
+        {
+            var places = region is { } named ? [named] : GrantResources.RegionsOf(regions.Image, grant);
+            return (places is [] ? null : await regions.FindTopicAsync(places[0], tenant, name, cancel).ConfigureAwait(false))
+                ?? throw RefusedException.NotFound($"tenant {tenant} has no topic {name} in {region?.Name ?? "its regions"}");
+        }
+
         var clusterName = GroupRegions.ClusterNameOf(tenant, name);
         if (regions.Image.ActiveActive.GetValueOrDefault(clusterName) is { } whole)
         {
@@ -130,8 +139,11 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
         name.ToLowerInvariant().Split('.', '-', '_').Any(static word => word is "dlq" or "dlt")
         || name.StartsWith("dead-letter-topic-", StringComparison.Ordinal) || name.Split('.') is ["error", _, _, ..];
 
-    private async Task<RecordPage> ReadAsync(FoundTopic topic, int partition, long from, long to, int most, CancellationToken cancel) =>
-        (await regions.AskAsync(topic.Region, new GroupCall.ReadRecords(topic.Logs[partition].Partition, from, to, most), cancel).ConfigureAwait(false)).Page!;
+    private async Task<RecordPage> ReadAsync(FoundTopic topic, int partition, long from, long to, int most, CancellationToken cancel)
+    {
+        var read = new GroupCall.ReadRecords(topic.Logs[partition].Partition, from, to, most) { Reader = topic.Grant?.Reader };
+        return (await regions.AskAsync(topic.Region, read, cancel).ConfigureAwait(false)).Page!;
+    }
 
     private async Task<DeadLetterTopicList> ListTopicsAsync(RegionId region, string cluster, string? tenant, CancellationToken cancel)
     {

@@ -1,5 +1,6 @@
 using Federation.Control.Groups;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Kernel;
 using Kernel.Ids;
@@ -21,7 +22,9 @@ internal sealed class GroupParking(GroupRegions regions, FoundGroup group, strin
     /// <summary>How long the command waits for the ledger. Without it, the group is not held, and the command usually works all the same.</summary>
     private static readonly TimeSpan LedgerTimeout = TimeSpan.FromSeconds(5);
 
-    private TopicPartition Source => new(QualifiedName.Of(group.Tenant, topic), partition);
+    private readonly TopicGrant? _grant = regions.Image.AttachedAs(group.Tenant, topic);
+
+    private TopicPartition Source => new(_grant?.ClusterName ?? QualifiedName.Of(group.Tenant, topic), partition);
 
     private string Place => $"{topic}:{partition}:{offset}";
 
@@ -156,7 +159,7 @@ internal sealed class GroupParking(GroupRegions regions, FoundGroup group, strin
     }
 
     private async Task<RecordPage> ReadAsync(RegionId region, GroupCall.ReadRecords read, CancellationToken cancel) =>
-        (await regions.AskAsync(region, read, cancel).ConfigureAwait(false)).Page!;
+        (await regions.AskAsync(region, read with { Reader = _grant?.Reader }, cancel).ConfigureAwait(false)).Page!;
 
     private async Task StoreAsync(FoundTopic letters, IReadOnlyList<LogRecord> records, List<ParkedRecord> parked, CancellationToken cancel, bool onlyFinds = false)
     {

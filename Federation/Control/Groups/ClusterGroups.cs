@@ -93,18 +93,18 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
     private static GroupType TypeOf(string listed) => Kernel.Choice.Find<GroupType>(listed) ?? GroupType.Classic;
 
     /// <summary>The partitions in a classic consumer's assignment; null if the bytes are not the consumer protocol. A client has written them, so they can name anything.</summary>
-    private static List<TopicPartition>? AssignmentOf(string group, ReadOnlyMemory<byte> bytes)
+    private static List<TopicPartition>? AssignmentOf(ReadOnlyMemory<byte> bytes)
     {
         try
         {
             // All versions begin like the first one.
-            var (assignment, tenant) = (new ConsumerProtocolAssignment(), QualifiedName.Parse(group).Tenant);
+            var assignment = new ConsumerProtocolAssignment();
             var reader = new WireReader(bytes);
             _ = reader.ReadInt16();
             assignment.Read(ref reader, 0);
             return
             [
-                .. assignment.AssignedPartitions.Where(topic => topic.Topic.Length <= Kernel.Limits.MaxTopicNameChars && QualifiedName.Parse(topic.Topic).Tenant == tenant)
+                .. assignment.AssignedPartitions.Where(topic => topic.Topic.Length <= Kernel.Limits.MaxTopicNameChars)
                     .SelectMany(static topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))),
             ];
         }
@@ -121,7 +121,7 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
         [
             .. reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Members.Select(member => (group.GroupId, new GroupMember(
                 member.MemberId, member.GroupInstanceId, member.ClientId, GroupType.Classic,
-                group is { GroupState: Stable, ProtocolType: "consumer" } ? AssignmentOf(group.GroupId, member.MemberAssignment) : null)
+                group is { GroupState: Stable, ProtocolType: "consumer" } ? AssignmentOf(member.MemberAssignment) : null)
             {
                 Host = member.ClientHost,
             }))),

@@ -24,6 +24,10 @@ public abstract record GroupCall
     {
     }
 
+    /// <summary>The tenant whose cluster answers a read of shared topics; null for the clusters of the topics' own tenants.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Reader { get; init; }
+
     /// <summary>Returns <see cref="GroupAnswer.Logs"/>: all partitions of those of the topics that exist.</summary>
     /// <param name="TimeMs">Also find the first offsets with this time or a later one.</param>
     public sealed record ReadLogs(IReadOnlyList<string> Topics, long? TimeMs = null) : GroupCall;

@@ -3,6 +3,7 @@ using Federation.Control.Clusters;
 using Federation.Control.Measurements;
 using Federation.Core.Consumers;
 using Federation.Core.Health;
+using Federation.Core.Homes;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 using Protocol.Transport.Clusters;
@@ -14,13 +15,16 @@ internal sealed class GroupMembers(AdminRegions admin, ControlOptions options)
 {
     /// <summary>The members on one cluster, without their hosts.</summary>
     public static async Task<MemberResource[]> ReadAsync(
-        ClusterClient calls, IEnumerable<DnsEndPoint> brokers, RegionId region, string group, CancellationToken cancel)
+        ClusterClient calls, IEnumerable<DnsEndPoint> brokers, RegionId region, string group, FederationImage image,
+        CancellationToken cancel)
     {
         var (groups, unreadable) = await ClusterGroups.ReadAsync(calls, brokers, name => name == group, cancel).ConfigureAwait(false);
+        string? NameOf(string topic) => GroupTopics.NameOf(image, QualifiedName.Parse(group).Tenant, topic);
         return unreadable.TryGetValue(group, out var error) ? throw new IOException($"{error}") :
         [
             .. groups.SelectMany(static one => one.Members).OrderBy(static one => $"{one.ClientId} {one.Id}", StringComparer.Ordinal)
-                .Select(one => new MemberResource(region.Name, one.Id, one.InstanceId, one.ClientId, Host: null, AssignmentOf(one))),
+                .Select(one => new MemberResource(
+                    region.Name, one.Id, one.InstanceId, one.ClientId, Host: null, AssignmentOf(one, NameOf))),
         ];
     }
 
@@ -60,8 +64,9 @@ internal sealed class GroupMembers(AdminRegions admin, ControlOptions options)
         };
     }
 
-    private static AssignedPartitions[]? AssignmentOf(GroupMember member) => (member.Assigned ?? member.Shared)
-        ?.GroupBy(static at => QualifiedName.Parse(at.Topic).Name, static at => at.Partition)
-        .Select(static topic => new AssignedPartitions(topic.Key, [.. topic.Order()]))
+    private static AssignedPartitions[]? AssignmentOf(GroupMember member, Func<string, string?> nameOf) =>
+        (member.Assigned ?? member.Shared)
+        ?.GroupBy(at => nameOf(at.Topic), static at => at.Partition).Where(static topic => topic.Key is not null)
+        .Select(static topic => new AssignedPartitions(topic.Key!, [.. topic.Order()]))
         .OrderBy(static one => one.Topic, StringComparer.Ordinal).ToArray();
 }

@@ -1,6 +1,8 @@
+using Federation.Control.Grants;
 using Federation.Control.Ledger;
 using Federation.Core.Bundles;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
@@ -48,8 +50,11 @@ internal sealed record FoundGroup(string Tenant, string Name, IReadOnlyList<Grou
 /// <param name="Logs">All its partitions, sorted.</param>
 internal sealed record FoundTopic(RegionId Region, IReadOnlyList<PartitionLog> Logs)
 {
+    /// <summary>Null if it is the tenant's own topic.</summary>
+    public TopicGrant? Grant { get; init; }
+
     /// <summary>The tenant's name for it.</summary>
-    public string Name => QualifiedName.Parse(Logs[0].Partition.Topic).Name;
+    public string Name => Grant?.Alias ?? QualifiedName.Parse(Logs[0].Partition.Topic).Name;
 
     /// <summary>Where a partition starts and ends. Throws if it does not exist or has no leader.</summary>
     public LogSample BoundsOf(int partition) => partition < 0 || partition >= Logs.Count
@@ -86,11 +91,26 @@ internal sealed class GroupRegions(IControlLedger ledger, ControlOptions options
 
     /// <summary>Finds a topic in a region; null if it is not there.</summary>
     public async Task<FoundTopic?> FindTopicAsync(RegionId region, string tenant, string name, CancellationToken cancel) =>
-        (await AskAsync(region, new GroupCall.ReadLogs([ClusterNameOf(tenant, name)]), cancel).ConfigureAwait(false)).Logs is [_, ..] logs ? new(region, logs) : null;
+        (await FindTopicsAsync(region, tenant, [name], timeMs: null, cancel).ConfigureAwait(false)).FirstOrDefault();
+
+    /// <summary>Finds those of a tenant's own and shared topics that it has in a region.</summary>
+    /// <param name="timeMs">See <see cref="GroupCall.ReadLogs"/>.</param>
+    public async Task<IEnumerable<FoundTopic>> FindTopicsAsync(
+        RegionId region, string tenant, IEnumerable<string> names, long? timeMs, CancellationToken cancel)
+    {
+        var image = Image;
+        var topics = names.Where(name => !Aliases.IsAbsent(image, tenant, name, region))
+            .Select(name => image.AttachedAs(tenant, name)?.ClusterName ?? ClusterNameOf(tenant, name)).ToList();
+        var read = new GroupCall.ReadLogs(topics, timeMs) { Reader = topics.All(one => QualifiedName.IsOf(one, tenant)) ? null : tenant };
+        var logs = topics is [] ? [] : (await AskAsync(region, read, cancel).ConfigureAwait(false)).Logs;
+        return logs.GroupBy(static log => log.Partition.Topic)
+            .Select(topic => new FoundTopic(region, [.. topic]) { Grant = image.Attached(tenant, topic.Key) });
+    }
 
     /// <summary>Finds the topic that a client in a region would write to by this name: a federated one at its home, else the region's own. Null if there is none.</summary>
     public Task<FoundTopic?> FindWritableAsync(RegionId region, string tenant, string name, CancellationToken cancel)
     {
+        Aliases.CheckOwn(Image, tenant, name);
         name = ActiveActiveTopic.NameIn(region, Image, new(tenant), name) ?? name;
         return name == FederatedTopic.SchemaLogName ? throw RefusedException.Invalid($"{name} is the log of the schema registry")
             : FindTopicAsync(Image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name))?.Home ?? region, tenant, name, cancel);
@@ -112,7 +132,7 @@ internal sealed class GroupRegions(IControlLedger ledger, ControlOptions options
             throw RefusedException.Conflict($"the group's bundle {bundle.Name} is moving to another region; try again when `fed moves` shows that it has ended");
         }
 
-        if (topics.FirstOrDefault(topic => image.Topics.GetValueOrDefault(QualifiedName.Of(group.Tenant, topic)) is { } known
+        if (topics.FirstOrDefault(topic => image.Topics.GetValueOrDefault(Aliases.Resolve(image, group.Tenant, topic)) is { } known
             && (known.Move is { IsCancelled: false } || group.Reached.Any(known.IsCutDue))) is { } moving)
         {
             throw RefusedException.Conflict($"the home of topic {moving} is moving to another region; try again when `fed moves` shows that it has ended");

@@ -1,3 +1,4 @@
+using Federation.Control.Grants;
 using Federation.Core.Bundles;
 using Federation.Core.Consumers;
 using Kernel;
@@ -46,11 +47,10 @@ internal sealed class GroupResets(GroupRegions regions, FoundGroup group, Offset
     {
         var topics = TopicsOf(asked);
         regions.CheckNotMoving(group, topics.Keys);
-        var question = new GroupCall.ReadLogs([.. topics.Keys.Select(topic => GroupRegions.ClusterNameOf(group.Tenant, topic))], reset.Kind == ResetKind.Time ? reset.Value : null);
-        var answers = await Task.WhenAll(group.Reached.Select(region => regions.AskAsync(region, question, cancel))).ConfigureAwait(false);
-        var found = group.Reached.Zip(answers)
-            .SelectMany(static region => region.Second.Logs.GroupBy(static log => log.Partition.Topic).Select(logs => new FoundTopic(region.First, [.. logs])))
-            .ToLookup(static topic => topic.Name, StringComparer.Ordinal);
+        long? timeMs = reset.Kind == ResetKind.Time ? reset.Value : null;
+        var answers = await Task.WhenAll(group.Reached.Select(at => regions.FindTopicsAsync(at, group.Tenant, topics.Keys, timeMs, cancel)))
+            .ConfigureAwait(false);
+        var found = answers.SelectMany(static some => some).ToLookup(static topic => topic.Name, StringComparer.Ordinal);
         var plan = new List<OffsetChange>();
         foreach (var (topic, partitions) in topics)
         {
@@ -95,7 +95,7 @@ internal sealed class GroupResets(GroupRegions regions, FoundGroup group, Offset
     /// </summary>
     private List<List<FoundTopic>> ReplicasOf(string topic, List<FoundTopic> found)
     {
-        if (regions.Image.Topics.GetValueOrDefault(QualifiedName.Of(group.Tenant, topic)) is { } federated)
+        if (regions.Image.Topics.GetValueOrDefault(OnClusters(topic)) is { } federated)
         {
             return found.Where(replica => federated.IsIn(replica.Region)).OrderBy(replica => replica.Region != federated.Home).ToList() is [_, ..] replicas ? [replicas] : [];
         }
@@ -134,7 +134,8 @@ internal sealed class GroupResets(GroupRegions regions, FoundGroup group, Offset
         {
             var isShare = (PlaceIn(changes.Key) ?? group.Places.FirstOrDefault())?.Details?.Type == share;
             var set = new GroupCall.SetOffsets(
-                group.ClusterName, isShare, [.. changes.Select(change => new PartitionOffset(new(QualifiedName.Of(group.Tenant, change.Topic), change.Partition), change.To))]);
+                group.ClusterName, isShare,
+                [.. changes.Select(change => new PartitionOffset(new(OnClusters(change.Topic), change.Partition), change.To))]);
             return (Region: changes.Key.Name, (await regions.CallAsync(changes.Key, set, cancel).ConfigureAwait(false)).Refusal);
         })).ConfigureAwait(false);
         var failed = answers.Where(static answer => answer.Refusal is not null).ToDictionary(static answer => answer.Region, static answer => answer.Refusal!);
@@ -147,6 +148,8 @@ internal sealed class GroupResets(GroupRegions regions, FoundGroup group, Offset
         const string Later = "The other regions copy the new offsets of federated topics when they can, unless the group has members there or commits there later. Check them with `fed group describe`.";
         return new([.. plan.Select(change => change with { State = failed.ContainsKey(change.Region) ? "failed" : "done" })], troubles.Length > 0 ? [.. notes, Later] : notes, troubles);
     }
+
+    private string OnClusters(string topic) => Aliases.Resolve(regions.Image, group.Tenant, topic);
 
     private GroupInRegion? PlaceIn(RegionId region) => group.Places.FirstOrDefault(place => place.Region == region.Name);
 }

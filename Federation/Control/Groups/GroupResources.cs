@@ -1,3 +1,4 @@
+using Federation.Control.Grants;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
@@ -16,7 +17,7 @@ internal static class GroupResources
         var (tenant, name) = QualifiedName.Parse(group.Name);
         var counted = group.Partitions.Where(static at => !at.IsUnsubscribed).ToList();
         var (isCurrent, isKnown) = (MeasuredGroups.IsCurrentIn(image, region, tenant, name), counted.All(static at => at.Lag is not null));
-        var byCommit = group.Partitions.ToLookup(static at => at.Committed.Offset >= 0, at => PositionOf(at, isCurrent));
+        var byCommit = group.Partitions.ToLookup(static at => at.Committed.Offset >= 0, at => PositionOf(group, at, isCurrent));
         return new()
         {
             Tenant = tenant,
@@ -32,9 +33,10 @@ internal static class GroupResources
                     Lag = isKnown ? counted.Sum(OffsetsBehind) : -1,
                     Positions = [.. byCommit[true]],
                     Details = new(
-                        NameOf(group.Type), [.. group.Topics.Select(NameOf)], isCurrent && isKnown && group.Partitions.Count + group.CrashLoops.Count > 0 ? Describe(group.Total) : null,
-                        [.. group.CrashLoops.Select(static loop => new SuspectOffsets(
-                            NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))])
+                        NameOf(group.Type), [.. group.Topics.Select(group.NameOf)],
+                        isCurrent && isKnown && group.Partitions.Count + group.CrashLoops.Count > 0 ? Describe(group.Total) : null,
+                        [.. group.CrashLoops.Select(loop => new SuspectOffsets(
+                            group.NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))])
                     {
                         Uncommitted = isCurrent && byCommit.Contains(false) ? [.. byCommit[false]] : null,
                     },
@@ -76,11 +78,12 @@ internal static class GroupResources
     };
 
     /// <summary>The offsets in one region's list. Throws <see cref="IOException"/> if the list is incomplete.</summary>
-    public static List<RegionOffset> OffsetsOf(GroupList list) => list.Troubles is [var problem, ..] ? throw new IOException(problem) :
+    public static List<RegionOffset> OffsetsOf(GroupList list, FederationImage image) =>
+        list.Troubles is [var problem, ..] ? throw new IOException(problem) :
     [
-        .. list.Groups.SelectMany(static group => group.Regions.SelectMany(place => place.Positions.Select(at => new RegionOffset(
+        .. list.Groups.SelectMany(group => group.Regions.SelectMany(place => place.Positions.Select(at => new RegionOffset(
             group.Name,
-            new(QualifiedName.Of(group.Tenant, at.Topic), at.Partition),
+            new(Aliases.Resolve(image, group.Tenant, at.Topic), at.Partition),
             at.LogEnd < 0 ? at.Offset : Math.Min(at.Offset, at.LogEnd),
             HasMembers: place.Members > 0,
             IsShare: place.Details?.Type == NameOf(GroupType.Share))))),
@@ -94,8 +97,8 @@ internal static class GroupResources
 
     public static string NameOf(LagStatus status) => status == LagStatus.FallingBehind ? "falling-behind" : status.ToString().ToLowerInvariant();
 
-    private static GroupPosition PositionOf(PartitionLag at, bool isCurrent) =>
-        new(NameOf(at.Partition.Topic), at.Partition.Partition, at.Committed.Offset, at.End)
+    private static GroupPosition PositionOf(GroupLag group, PartitionLag at, bool isCurrent) =>
+        new(group.NameOf(at.Partition.Topic), at.Partition.Partition, at.Committed.Offset, at.End)
         {
             Lag = isCurrent && at.Lag is { } lag ? Describe(lag) : null,
             Transaction = isCurrent && at.Transaction is { } open ? new(open.ProducerId, open.TransactionalId) : null,
@@ -107,8 +110,6 @@ internal static class GroupResources
         { Lag: >= 0 } => at.Committed.Lag,
         _ => Math.Max(0, at.End - at.Committed.Offset),
     };
-
-    private static string NameOf(string clusterName) => QualifiedName.Parse(clusterName).Name;
 
     private static LagResource Describe(Lag lag) => new(
         NameOf(lag.Status), lag.Records, Math.Round(lag.Seconds, 1), lag.CatchUpSeconds is { } catchUp ? Math.Ceiling(catchUp) : null,

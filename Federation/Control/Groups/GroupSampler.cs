@@ -54,7 +54,8 @@ internal sealed class GroupSampler(ClusterAddress address, IFederationView ledge
             }
 
             var (image, now) = (ledger.Image, clock.Now);
-            return (groups.ConvertAll(group => _watch.Describe(group.Name, GroupRules.LimitsOf(image, group.Name), now)), unreadable);
+            var described = groups.Select(group => _watch.Describe(group.Name, GroupRules.LimitsOf(image, group.Name), now));
+            return ([.. described.Select(group => GroupTopics.Visible(group, image))], unreadable);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {

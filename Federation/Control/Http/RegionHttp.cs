@@ -51,6 +51,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, DrillJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, GrantJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, SignOnJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, TenantMoveJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
@@ -90,6 +91,7 @@ public sealed class RegionHttp : IAsyncDisposable
         HealthEndpoints.Map(app, options);
         StatusEndpoint.Map(app, options);
         TopicEndpoints.Map(app, options);
+        Grants.GrantEndpoints.Map(app, options.Control);
         Bundles.BundleEndpoints.Map(app, options);
         MirrorEndpoints.Map(app, options);
         LinkEndpoints.Map(app, options.Control.Tenants.Ledger);

@@ -1,6 +1,8 @@
 using Federation.Control.Access;
+using Federation.Control.Grants;
 using Federation.Control.Groups;
 using Federation.Control.Topics;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Kernel;
 using Kernel.Ids;
@@ -21,7 +23,12 @@ internal static class TopicEndpoints
         app.MapMethods("/v1/topics/{name}", Reads.Methods, async (string name, string? tenant, string? region, CancellationToken cancel) =>
         {
             var whose = tenant ?? DevelopmentTenant;
-            var control = options.Control;
+            var (control, image) = (options.Control, options.Control.Tenants.Ledger.Image);
+            if (image.AttachedAs(whose, name) is { } grant)
+            {
+                return Results.Json(GrantResources.AsTopic(image, grant), ControlJson.Default.TopicResource);
+            }
+
             if ((await control.Finder.FindAsync(whose, name, region, isChange: false, cancel).ConfigureAwait(false)).Local is { } local)
             {
                 var described = await control.LocalAdmin.DescribeAsync(local, cancel).ConfigureAwait(false);
@@ -40,8 +47,9 @@ internal static class TopicEndpoints
             Caller caller, string name, string? tenant, string? region, AlterTopicBody body, CancellationToken cancel) =>
             AlterAsync(options, caller, tenant ?? DevelopmentTenant, name, region, body, cancel))
             .ProducesChange<TopicResource>().For(Scope.Tenant);
-        app.MapDelete("/v1/topics/{name}", (Caller caller, string name, string? tenant, string? region, CancellationToken cancel) =>
-            DeleteAsync(options, caller, tenant ?? DevelopmentTenant, name, region, cancel))
+        app.MapDelete("/v1/topics/{name}", (
+            Caller caller, string name, string? tenant, string? region, bool? endGrants, CancellationToken cancel) =>
+            DeleteAsync(options, caller, tenant ?? DevelopmentTenant, name, region, endGrants == true, cancel))
             .ProducesChange<TopicResource>().For(Scope.Tenant);
         app.MapPost("/v1/topics/{name}/delete-records", async (
             string name, string? tenant, string? region, DeleteRecordsBody body, CancellationToken cancel) =>
@@ -290,7 +298,7 @@ internal static class TopicEndpoints
     internal static IResult WrongFailover(string? text) => Problems.Result(StatusCodes.Status400BadRequest, $"`failover` is manual or auto, not '{text}'");
 
     private static async Task<IResult> DeleteAsync(
-        RegionHttpOptions options, Caller caller, string tenant, string name, string? region, CancellationToken cancel)
+        RegionHttpOptions options, Caller caller, string tenant, string name, string? region, bool endsGrants, CancellationToken cancel)
     {
         new SelfService(options.Control, caller, tenant).CheckChange(name);
         if ((await options.Control.Finder.FindAsync(tenant, name, region, isChange: true, cancel).ConfigureAwait(false)).Local is { } local)
@@ -298,9 +306,12 @@ internal static class TopicEndpoints
             return Answer(await options.Control.LocalAdmin.DeleteAsync(local, cancel).ConfigureAwait(false), StatusCodes.Status200OK);
         }
 
-        return Answer(
-            await options.Control.ActiveActive.DeleteAsync(tenant, name, cancel).ConfigureAwait(false)
-            ?? await options.Control.DeleteTopicAsync(tenant, name, cancel).ConfigureAwait(false), StatusCodes.Status200OK);
+        var (control, before) = (options.Control, options.Control.Tenants.Ledger.Image);
+        var outcome = await control.ActiveActive.DeleteAsync(tenant, name, endsGrants, cancel).ConfigureAwait(false)
+            ?? await control.DeleteTopicAsync(new(tenant, name) { EndsGrants = endsGrants }, cancel).ConfigureAwait(false);
+        var grants = ActiveActiveTopic.TopicsOf(before, tenant, name).SelectMany(part => before.GrantsOf(part.ClusterName));
+        GrantEndpoints.NoteEnded(caller, grants, control.Tenants.Ledger.Image);
+        return Answer(outcome, StatusCodes.Status200OK);
     }
 
     /// <summary>202 when the ledger has the change but some region has not applied it yet.</summary>

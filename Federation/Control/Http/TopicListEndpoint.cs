@@ -1,4 +1,5 @@
 using Federation.Control.Access;
+using Federation.Control.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy;
 using Kernel.Ids;
@@ -13,7 +14,7 @@ internal static class TopicListEndpoint
 {
     public static void Map(WebApplication app, ControlNode control) => app.MapMethods("/v1/topics", Reads.Methods, async (
         Caller caller, int? limit, int? offset, string? search, string? tenant, string? region, bool? local, bool? groups,
-        bool? schemaLogs, bool? commitLogs, string? sort, CancellationToken cancel) =>
+        bool? schemaLogs, bool? commitLogs, bool? shared, string? sort, CancellationToken cancel) =>
     {
         region = Parameters.RegionOf(region, control.Tenants.Ledger.Image);
         var isBySize = Parameters.OneOf(nameof(sort), sort, "name", "size") == "size";
@@ -25,13 +26,16 @@ internal static class TopicListEndpoint
         // Scripts may expect the commit logs of bundles in the plain list.
         var hasLogs = commitLogs ?? (local is null && limit is null);
         var all = RowsOf(control.Tenants.Ledger.Image, others.Local ?? [])
+            .Concat(shared == true ? SharedRowsOf(control.Tenants.Ledger.Image) : [])
             .Where(row => caller.Lists(row.Tenant, tenant) && row.Region == (region ?? row.Region))
             .Where(row => schemaLogs != false || row.Name != FederatedTopic.SchemaLogName)
             .Where(row => hasLogs || !TenantNames.IsInternalTopic(row.Name))
             .OrderBy(static row => row.ClusterName, StringComparer.Ordinal).ToList();
         var (sorted, unmeasured) = isBySize ? await BySizeAsync(control, caller, all, cancel).ConfigureAwait(false) : (all, []);
         var (rows, page) = new ListQuery(limit, offset, search).Take(sorted, static row => row.ClusterName);
-        var list = new TopicList(await control.DescribeAsync([.. rows.Select(static row => row.Federated).OfType<FederatedTopic>()], cancel).ConfigureAwait(false))
+        var own = await control.DescribeAsync([.. rows.Select(static row => row.Federated).OfType<FederatedTopic>()], cancel)
+            .ConfigureAwait(false);
+        var list = new TopicList([.. own, .. rows.Select(static row => row.Shared).OfType<TopicResource>()])
         {
             Local = local == true ? [.. rows.Select(static row => row.Local).OfType<LocalTopicResource>()] : null,
             Unreachable = unmeasured is [] ? others.Unreachable : [.. (others.Unreachable ?? []).UnionBy(unmeasured, one => one.Region)],
@@ -71,10 +75,18 @@ internal static class TopicListEndpoint
             .Where(row => image.Topics.GetValueOrDefault(row.ClusterName)?.IsIn(new(row.Region)) != true),
     ];
 
+    private static IEnumerable<Row> SharedRowsOf(FederationImage image) =>
+        from grant in GrantResources.All(image)
+        where grant.Alias is not null
+        let topic = GrantResources.AsTopic(image, grant)
+        select new Row(QualifiedName.Of(topic.Tenant, topic.Name), topic.Tenant, topic.Name, topic.Home, null, null) { Shared = topic };
+
     /// <param name="Region">The home of a federated topic, or the region that has a local one.</param>
     private sealed record Row(
         string ClusterName, string Tenant, string Name, string Region, FederatedTopic? Federated, LocalTopicResource? Local)
     {
         public long? Bytes { get; init; }
+
+        public TopicResource? Shared { get; init; }
     }
 }

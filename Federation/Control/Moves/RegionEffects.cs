@@ -96,7 +96,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         ReadRegionSettings read =>
             (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadSettings(read.Topics), cancel).ConfigureAwait(false)).Settings,
         ReadGroupOffsets read =>
-            GroupResources.OffsetsOf(await Mirrors.ReadGroupsAsync(read.Region, read.Tenant, cancel).ConfigureAwait(false)),
+            GroupResources.OffsetsOf(await Mirrors.ReadGroupsAsync(read.Region, read.Tenant, cancel).ConfigureAwait(false), Ledger.Image),
         ReadClients read =>
             (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadApplications(read.Tenant), cancel).ConfigureAwait(false)).Clients,
         ReadTenantFacts read =>

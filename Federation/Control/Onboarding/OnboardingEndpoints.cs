@@ -57,11 +57,16 @@ internal static class OnboardingEndpoints
         var wishes = new TenantWishes(options.Region.Name, tenants.Ledger, options.Control, onboarder, tenants.Clock);
         app.MapPost("/v1/apply", async (Caller caller, ApplyBody body, CancellationToken cancel) =>
         {
-            var result = await wishes.ApplyAsync(body, cancel).ConfigureAwait(false);
+            if (!caller.SeesAll)
+            {
+                GrantPlan.CheckSelfService(caller, body.Tenants ?? []);
+            }
+
+            var result = await wishes.ApplyAsync(body, caller, cancel).ConfigureAwait(false);
             caller.NoteChanges(body.DryRun || result.Problems.Length > 0 ? [] : result.Changes.Select(static change => (change.Tenant, $"{change.Action} {change.What}")));
             return Results.Json(
                 result, ApplyJson.Default.ApplyResult, statusCode: result.Pending.Length > 0 ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
-        }).ProducesChange<ApplyResult>().For(Scope.Federation);
+        }).ProducesChange<ApplyResult>().For(Scope.Filtered);
     }
 
     /// <summary>The command for a body, or why the body is invalid.</summary>

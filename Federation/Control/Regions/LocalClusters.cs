@@ -87,6 +87,11 @@ internal sealed class LocalClusters : IAsyncDisposable
     /// <summary>See <see cref="IRegionPeer.CallGroupsAsync"/>.</summary>
     public async Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel)
     {
+        if (call.Reader is { } reader)
+        {
+            return await _workers.Of(reader).CallGroupsAsync(call, cancel).ConfigureAwait(false);
+        }
+
         if (call is GroupCall.ReadLogs { Topics.Count: > 0 } read)
         {
             var answers = await Task.WhenAll(read.Topics.GroupBy(OfName).Select(some => some.Key.CallGroupsAsync(read with { Topics = [.. some] }, cancel))).ConfigureAwait(false);

@@ -1,3 +1,5 @@
+using Federation.Control.Grants;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -62,6 +64,8 @@ internal static class RemovalSteps
             steps.Add(new("remove region", null, null, after?.Regions.ContainsKey(region.Name) == true ? Waiting : done));
         }
 
-        return new(region.Name, [.. steps]);
+        var grants = TopicsOf(before, command).SelectMany(topic => before.GrantsOf(topic.ClusterName));
+        var readers = GrantResources.WarningsOfLoss(before, grants, region);
+        return new(region.Name, [.. steps]) { Warnings = readers is [] ? null : readers };
     }
 }

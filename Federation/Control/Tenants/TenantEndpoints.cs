@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
 using Federation.Control.Access;
+using Federation.Control.Grants;
 using Federation.Control.Http;
 using Federation.Control.Tenants.Removal;
 using Federation.Core.Homes;
@@ -43,11 +44,13 @@ internal static class TenantEndpoints
         Map("resume", static tenant => new FederationCommand.ResumeTenant(tenant));
         Map("refuse-writes", static tenant => new FederationCommand.RefuseWrites(tenant)).AddEndpointFilter(control.Access);
         app.MapMethods("/v1/tenants/{tenant}/removal", Reads.Methods, (string tenant) => tenants.Find(tenant) is null ? NoTenant(tenant)
-            : Results.Json(new TenantRemovalPlan(control.WayBack.WarningsBeforeLeaving(tenant)), TenantJson.Default.TenantRemovalPlan))
+            : Results.Json(PlanRemoval(control, tenant), TenantJson.Default.TenantRemovalPlan))
             .Produces<TenantRemovalPlan>().For(Scope.Federation);
-        app.MapDelete("/v1/tenants/{tenant}", async (string tenant, string? topics, CancellationToken cancel) =>
+        app.MapDelete("/v1/tenants/{tenant}", async (Caller caller, string tenant, string? topics, CancellationToken cancel) =>
         {
+            var grants = GrantResources.All(tenants.Ledger.Image).Where(grant => grant.Owner == tenant || grant.Reader == tenant).ToList();
             var outcome = await TenantRemoval.RunAsync(tenants.Ledger, tenant, topics == "delete", tenants.Clock, cancel).ConfigureAwait(false);
+            GrantEndpoints.NoteEnded(caller, grants, tenants.Ledger.Image);
             if (outcome.Value is { } removed)
             {
                 var released = (removed.ReleasedMirrorClusters ?? []).Prepend(removed.Released).OfType<string>();
@@ -94,6 +97,13 @@ internal static class TenantEndpoints
     {
         await control.Membership.PrepareChoiceAsync(create.Tenant, create.Clusters, cancel).ConfigureAwait(false);
         return Answer(await control.Tenants.ExecuteAsync(create, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
+    }
+
+    private static TenantRemovalPlan PlanRemoval(ControlNode control, string tenant)
+    {
+        var image = control.Tenants.Ledger.Image;
+        var readers = GrantResources.WarningsOfLoss(image, GrantResources.OwnedBy(image, tenant));
+        return new([.. readers, .. control.WayBack.WarningsBeforeLeaving(tenant)]);
     }
 
     private static IResult NoTenant(string tenant) => Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}");

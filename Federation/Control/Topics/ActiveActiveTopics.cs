@@ -71,7 +71,10 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
     }
 
     /// <summary>Deletes the topics of all regions. Null: there is no active-active topic of this name.</summary>
-    public async Task<ControlOutcome?> DeleteAsync(string tenant, string name, CancellationToken cancel)
+    public Task<ControlOutcome?> DeleteAsync(string tenant, string name, CancellationToken cancel) =>
+        DeleteAsync(tenant, name, endsGrants: false, cancel);
+
+    internal async Task<ControlOutcome?> DeleteAsync(string tenant, string name, bool endsGrants, CancellationToken cancel)
     {
         if (!ledger.Image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var topic))
         {
@@ -79,7 +82,8 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
         }
 
         var parts = topic.AllNames().Select(part => ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, part))).OfType<FederatedTopic>().ToList();
-        var reply = await ledger.ExecuteAsync(new FederationCommand.PartRegions(tenant, name), cancel).ConfigureAwait(false);
+        var command = new FederationCommand.PartRegions(tenant, name) { EndsGrants = endsGrants };
+        var reply = await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
         return reply.Error != FederationError.None || parts.Count == 0
             ? new(reply.Error, reply.Message, null, true)
             : First(await Task.WhenAll(parts.Select(part => control.RemoveAsync(part, cancel))).ConfigureAwait(false));

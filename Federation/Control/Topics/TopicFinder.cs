@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Control.Grants;
 using Federation.Control.Groups;
 using Federation.Control.Http;
 using Federation.Core.Homes;
@@ -15,7 +16,7 @@ internal sealed record NamedTopic(IReadOnlyList<FederatedTopic> Parts, RegionId?
     public FederatedTopic? Local => IsLocal ? Parts[0] : null;
 }
 
-/// <summary>Finds a topic by its name, in the ledger or else on the clusters. Methods throw <see cref="RefusedException"/>.</summary>
+/// <summary>Finds a tenant's own topic, in the ledger or else on the clusters. Methods throw <see cref="RefusedException"/>.</summary>
 internal sealed class TopicFinder(IFederationView ledger, LocalTopics local)
 {
     /// <param name="region">Chooses among topics with the same name; null for the federated one, or the only one.</param>
@@ -75,6 +76,7 @@ internal sealed class TopicFinder(IFederationView ledger, LocalTopics local)
 
     private NamedTopic? InLedger(string tenant, string name, RegionId? place, bool isChange)
     {
+        Aliases.CheckOwn(ledger.Image, tenant, name);
         var parts = ActiveActiveTopic.TopicsOf(ledger.Image, tenant, name);
         if (!parts.Any(part => part.HasReplicaIn(place ?? part.Home)))
         {

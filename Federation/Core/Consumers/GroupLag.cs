@@ -77,10 +77,16 @@ public sealed record GroupLag(
     /// <summary>The topics that its members read. A rebalance does not interrupt that.</summary>
     internal IReadOnlyList<GroupReading> Readings { get; init; } = [];
 
+    /// <summary>The tenant's names for the shared topics among <see cref="Topics"/>.</summary>
+    internal IReadOnlyDictionary<string, string>? Aliases { get; init; }
+
     /// <summary>The lag in all partitions whose ends are known. A group in a crash loop is stalled, also between two restarts, and also if it has never committed.</summary>
     public Lag Total { get; } =
         Lag.Of(Partitions.Where(static at => !at.IsUnsubscribed).Select(static at => at.Lag).OfType<Lag>()) is var lag
         && CrashLoops.Count > 0
         ? lag with { Status = LagStatus.Stalled }
         : lag;
+
+    /// <summary>The tenant's name for one of <see cref="Topics"/>.</summary>
+    internal string NameOf(string topic) => Aliases?.GetValueOrDefault(topic) ?? QualifiedName.Parse(topic).Name;
 }

@@ -22,8 +22,8 @@ public static class ConsumerChecks
         ? FindingKind.TooFewPartitions.About(
             SubjectOf(group),
             $"{group.IdleMembers} of the {group.Members} members of {Named(SubjectOf(group))} {(group.IdleMembers == 1 ? "has" : "have")} no partition, "
-            + $"because {QualifiedName.Parse(topic.Name).Name} has only {topic.Partitions}",
-            $"Unless they are spares, run fewer members, or {AddPartitions(topic.Name, group.Members, facts)}")
+            + $"because {group.NameOf(topic.Name)} has only {topic.Partitions}",
+            $"Unless they are spares, run fewer members, or {AddPartitions(group, topic.Name, group.Members, facts)}")
         : null;
 
     private static Finding? OfLag(GroupLag group, List<PartitionLag> partitions, DoctorFacts facts)
@@ -57,13 +57,15 @@ public static class ConsumerChecks
                 $"See in the consumers' logs whether they hang, repeat a record or fail to commit. `fed group describe {arguments}` shows the partitions."),
             LagStatus.Blocked => FindingKind.GroupBlocked.About(
                 subject,
-                $"{Named(subject)} cannot read beyond {TransactionIn(late.First(static at => at.Transaction is not null))}: {waiting}",
+                $"{Named(subject)} cannot read beyond {TransactionIn(group, late.First(static at => at.Transaction is not null))}: "
+                + waiting,
                 "Let its producer commit or abort, or lower the producer's `transaction.timeout.ms`. "
                 + "`kafka-transactions.sh forceTerminateTransaction` aborts it now."),
             _ when topic is not null && group.Members >= topic.Value.Partitions && late.Count == partitions.Count => FindingKind.GroupNeedsPartitions.About(
                 subject,
                 $"{Named(subject)} falls behind wherever it reads, although it has a member for each partition: {waiting}",
-                $"Make the consumers faster, or run more members and {AddPartitions(topic.Value.Name, 2 * topic.Value.Partitions, facts)}"),
+                "Make the consumers faster, or run more members and "
+                + AddPartitions(group, topic.Value.Name, 2 * topic.Value.Partitions, facts)),
             _ => FindingKind.GroupFallingBehind.About(
                 subject,
                 $"{Named(subject)} reads more slowly than records are written: {waiting}",
@@ -85,18 +87,19 @@ public static class ConsumerChecks
         return FindingKind.RecordsDeletedUnread.About(
             SubjectOf(group),
             $"{Count(count, "record")} {(count == 1 ? "was" : "were")} deleted before {Named(SubjectOf(group))} had committed {(count == 1 ? "it" : "them")}. "
-            + $"Its offset in {QualifiedName.Parse(topic).Name}:{first.Partition.Partition} is {first.Committed.Offset}, and the log starts at {first.Committed.Offset + first.Lag!.DeletedRecords}",
+            + $"Its offset in {group.NameOf(topic)}:{first.Partition.Partition} is {first.Committed.Offset}, "
+            + $"and the log starts at {first.Committed.Offset + first.Lag!.DeletedRecords}",
             "Its consumers continue where `auto.offset.reset` says, and the usual default skips the remaining records too. To read those, stop the consumers and run "
-            + $"`fed group reset {ArgumentsOf(group.Name, "GROUP")} --topic {AsArgument(QualifiedName.Parse(topic).Name, "TOPIC")}:"
+            + $"`fed group reset {ArgumentsOf(group.Name, "GROUP")} --topic {AsArgument(group.NameOf(topic), "TOPIC")}:"
             + $"{string.Join(',', overtaken.Where(at => at.Partition.Topic == topic).Select(static at => at.Partition.Partition))} --to-earliest`. "
             + "Raise the topic's `retention.ms` or `retention.bytes` if the group has to lag so much.")
             with { Partitions = overtaken.Count };
     }
 
-    private static string TransactionIn(PartitionLag at)
+    private static string TransactionIn(GroupLag group, PartitionLag at)
     {
         var name = at.Transaction!.TransactionalId is { } id ? $"'{Shown(id)}'" : $"of producer {at.Transaction.ProducerId}";
-        return $"the open transaction {name} in {QualifiedName.Parse(at.Partition.Topic).Name}:{at.Partition.Partition}";
+        return $"the open transaction {name} in {group.NameOf(at.Partition.Topic)}:{at.Partition.Partition}";
     }
 
     private static FindingSubject SubjectOf(GroupLag group) => FindingSubject.Group(Shown(group.Name));
@@ -110,6 +113,11 @@ public static class ConsumerChecks
         && group.Topics.Where(topic => IsRead(group, topic)).Select(topic => facts.Cluster.Topics.GetValueOrDefault(topic)).MaxBy(static topic => topic?.Partitions.Count) is { } largest
             ? (largest.Name, largest.Partitions.Count)
             : null;
+
+    private static string AddPartitions(GroupLag group, string topic, int count, DoctorFacts facts) =>
+        group.Aliases?.GetValueOrDefault(topic) is { } alias
+            ? $"ask the owner of {alias} for {count} partitions."
+            : AddPartitions(topic, count, facts);
 
     private static string AddPartitions(string topic, int count, DoctorFacts facts) =>
         (facts.Image.Topics.ContainsKey(topic)

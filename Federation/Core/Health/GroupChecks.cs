@@ -18,7 +18,8 @@ public static class GroupChecks
         }
 
         var (tenant, name) = QualifiedName.Parse(group.Name);
-        var ranges = string.Join(", ", loops.Take(MaxNamedPartitions).Select(static loop => $"{PlaceOf(loop)}:{loop.From}{(loop.To > loop.From ? $"-{loop.To}" : "")}"));
+        var ranges = string.Join(", ", loops.Take(MaxNamedPartitions)
+            .Select(loop => $"{PlaceOf(loop)}:{loop.From}{(loop.To > loop.From ? $"-{loop.To}" : "")}"));
         var evidence = $"group {Shown(group.Name)} is probably in a crash loop. Suspect offsets: {ranges}{(loops.Count > MaxNamedPartitions ? ", …" : "")}. "
             + $"{first.Members} members in a row had {PlaceOf(first)} and ended without committing, within {Math.Ceiling(first.Span.TotalSeconds):0} s; "
             + $"the last one had the client id '{Shown(first.ClientId)}'. "
@@ -29,7 +30,7 @@ public static class GroupChecks
         var arguments = $"{AsArgument(name, "GROUP")} {PlaceOf(first)}:OFFSET{(tenant == TenantId.Development.Name ? "" : $" --tenant {tenant}")}";
         var remedy = $"Find the record in the consumer's log: it is often not the first suspect one. `fed group park {arguments}` stores it as a dead letter, and moves the group past it.";
         return FindingKind.GroupCrashLoop.About(FindingSubject.Group(Shown(group.Name)), evidence, remedy) with { Partitions = loops.Count };
-    }
 
-    private static string PlaceOf(CrashLoop loop) => $"{QualifiedName.Parse(loop.Partition.Topic).Name}:{loop.Partition.Partition}";
+        string PlaceOf(CrashLoop loop) => $"{group.NameOf(loop.Partition.Topic)}:{loop.Partition.Partition}";
+    }
 }

@@ -15,9 +15,12 @@ internal static class ReadingChecks
     /// <summary>What one region contributes to <see cref="Join"/>, as far as the audience may see both the group and the topic.</summary>
     public static IReadOnlyList<GroupReading> In(DoctorFacts facts, Audience audience) =>
     [
-        .. from reading in facts.Groups.SelectMany(static one => one.Readings)
-           where facts.Image.Topics.GetValueOrDefault(reading.Topic) is { Mirrors.IsEmpty: false } topic && topic.IsIn(facts.Region)
-           let id = QualifiedName.Parse(reading.Group)
+        .. from one in facts.Groups
+           from read in one.Readings
+           where one.Aliases?.ContainsKey(read.Topic) == true
+               || (facts.Image.Topics.GetValueOrDefault(read.Topic) is { Mirrors.IsEmpty: false } topic && topic.IsIn(facts.Region))
+           let id = QualifiedName.Parse(read.Group)
+           let reading = read with { Topic = QualifiedName.Of(id.Tenant, one.NameOf(read.Topic)) }
            where facts.Image.BundleOfId(id.Tenant, id.Name) is null
            where audience.Sees(FindingSubject.Group(reading.Group), facts.Image)
            where audience.Sees(FindingSubject.Topic(reading.Topic), facts.Image)

@@ -55,6 +55,12 @@ public sealed record TenantWish
 
     /// <summary>Like <see cref="TopicWish.Policies"/>, by topic, for topics that are not to be federated or do not exist yet.</summary>
     public Dictionary<string, Dictionary<string, string>>? TopicPolicies { get; init; }
+
+    /// <summary>All tenants that may read topics of this one, by topic. Other grants are revoked.</summary>
+    public Dictionary<string, string[]>? Grants { get; init; }
+
+    /// <summary>All topics of other tenants that this one reads, as OWNER/TOPIC by alias. Others are detached.</summary>
+    public Dictionary<string, string>? Attachments { get; init; }
 }
 
 /// <summary>The limits of an application, of a client id, or of a client id of an application.</summary>

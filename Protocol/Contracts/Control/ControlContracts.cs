@@ -82,12 +82,15 @@ public sealed record TopicResource
     /// <summary>
     /// "creating" until the home serves the topic and every mirror is open, then "ready"; "catching-up" while a mirror lacks older records; "failed" with a reason;
     /// "degraded" while the region of a mirror does not answer; "deleting" and "deleted" after a deletion.
-    /// "local": a client has created it, and only its region has it.
+    /// "local": a client has created it, and only its region has it. "shared": it belongs to another tenant.
     /// </summary>
     public required string State { get; init; }
 
     /// <summary>Why the state is what it is; absent when ready.</summary>
     public string? Reason { get; init; }
+
+    /// <summary>OWNER/TOPIC, if this is the tenant's alias for a topic of another tenant.</summary>
+    public string? SharedFrom { get; init; }
 
     /// <summary>The partitions in one region's cluster, from `GET /v1/topics/NAME/partitions`. `fed topic describe` adds them to its output.</summary>
     public PartitionResource[]? Layout { get; init; }
@@ -100,7 +103,7 @@ public sealed record TopicResource
 }
 
 /// <summary>Answer of `GET /v1/topics`.</summary>
-/// <param name="Topics">The federated topics.</param>
+/// <param name="Topics">The federated topics. With `?shared=true`, also those that tenants have attached.</param>
 public sealed record TopicList(TopicResource[] Topics)
 {
     /// <summary>With `?local=true`: the topics that Kafka clients created, in all regions that have answered.</summary>

@@ -9,7 +9,7 @@ public sealed record SetPolicyBody
     /// <summary>
     /// The rules by name: `acks` (all or any), `idempotence` (required or any), `max-batch` and `max-record` (as 1MB), `max-retention` (as 7d or 12h, or any),
     /// `topic-names` (as orders-*,billing-*), `key-schema` and `value-schema` (registered or any),
-    /// `mirrors` (as us,ap, or any) and `data-regions` (as eu). `none` removes a rule.
+    /// `mirrors` (as us,ap, or any), `data-regions` (as eu) and `sharing` (on or off). `none` removes a rule.
     /// </summary>
     public Dictionary<string, string>? Rules { get; init; }
 }

@@ -9,6 +9,9 @@ public sealed record RemovalResource(string Region, RemovalStep[] Steps)
 {
     /// <summary>Why the removal has begun and is not finished; absent otherwise.</summary>
     public string? Unfinished { get; init; }
+
+    /// <summary>The other tenants that lose a shared topic in the region; absent if there are none.</summary>
+    public string[]? Warnings { get; init; }
 }
 
 /// <summary>One change of a removal.</summary>

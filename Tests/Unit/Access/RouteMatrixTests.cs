@@ -146,6 +146,7 @@ public sealed class RouteMatrixTests(OperatorWorld world) : IClassFixture<Operat
         [_, "v1", "topics"] => """{"tenant":"acme","name":"not a name"}""",
         [_, "v1", "moves"] => """{"tenant":"acme","topics":["missing"],"to":"us"}""",
         [_, "v1", "clients", "rules"] => """{"tenant":"acme"}""",
+        [_, "v1", "apply"] => """{"tenants":[{"name":"acme"}]}""",
         [.., "records:batch"] => """{"entries":[{"id":"1"}]}""",
         [_, "kafka", "topics", ..] => """{"records":[{}]}""",
         _ => "{}",

@@ -65,7 +65,7 @@ internal static class RouteRights
         ],
         [Right.ChangeFederation] =
         [
-            "POST /v1/apply", "POST /v1/cluster/leaders", "POST /v1/cluster/min-insync-replicas", "DELETE /v1/cluster/moves",
+            "POST /v1/cluster/leaders", "POST /v1/cluster/min-insync-replicas", "DELETE /v1/cluster/moves",
             "POST /v1/cluster/moves", "POST /v1/clusters", "DELETE /v1/clusters/{name}", "DELETE /v1/clusters/{name}/drain",
             "POST /v1/clusters/{name}/drain", "POST /v1/imports", "POST /v1/mirrors/limits", "DELETE /v1/nodes/{region}/{node}",
             "POST /v1/onboardings", "POST /v1/quotas", "POST /v1/quotas/capacity", "DELETE /v1/regions/{region}",
@@ -81,7 +81,7 @@ internal static class RouteRights
             "GET /v1/audit", "GET /v1/bundles", "GET /v1/bundles/{name}", "GET /v1/dead-letters", "GET /v1/differences", "GET /v1/doctor",
             "GET /v1/drills", "GET /v1/tenants/{tenant}/drills/{number}",
             "GET /v1/export", "GET /v1/groups", "GET /v1/groups/{name}", "GET /v1/groups/{name}/lag", "GET /v1/groups/{name}/limits",
-            "GET /v1/clients", "GET /v1/clients/rules", "GET /v1/moves/plan",
+            "GET /v1/clients", "GET /v1/clients/rules", "GET /v1/moves/plan", "GET /v1/grants",
             "GET /v1/mirrors", "GET /v1/mirrors/links", "GET /v1/moves", "GET /v1/onboardings/{tenant}", "GET /v1/quotas",
             "GET /v1/quotas/usage", "GET /v1/regions", "GET /v1/status", "GET /v1/tenants", "GET /v1/tenants/{tenant}",
             "GET /v1/tenants/{tenant}/acls", "GET /v1/tenants/{tenant}/clients", "GET /v1/tenants/{tenant}/credentials",
@@ -98,12 +98,14 @@ internal static class RouteRights
             "POST /v1/groups/{name}/reset", "POST /v1/moves", "DELETE /v1/moves/{topic}", "DELETE /v1/moves/{topic}/losses/{region}",
             "POST /v1/topics", "DELETE /v1/topics/{name}", "PATCH /v1/topics/{name}", "DELETE /v1/topics/{name}/mirrors/{region}",
             "DELETE /v1/topics/{name}/writers/{region}", "POST /v1/topics/{name}/delete-records",
+            "POST /v1/apply", "POST /v1/topics/{name}/grants/{reader}", "POST /v1/tenants/{tenant}/attachments",
         ],
         [Right.ManageAccess] =
         [
             "POST /v1/mirrors/verify", "POST /v1/tenants/{tenant}/acls", "POST /v1/tenants/{tenant}/acls/remove",
             "POST /v1/tenants/{tenant}/credentials", "DELETE /v1/tenants/{tenant}/credentials/{name}",
             "POST /v1/tenants/{tenant}/credentials/{name}/rotate", "POST /v1/tenants/{tenant}/passwords",
+            "DELETE /v1/topics/{name}/grants/{reader}", "DELETE /v1/tenants/{tenant}/attachments/{alias}",
         ],
         [Right.ListRecords] =
         [

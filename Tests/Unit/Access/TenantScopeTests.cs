@@ -22,8 +22,8 @@ public sealed class TenantScopeTests(OperatorWorld world)
             Named(static route => route.Scope is Scope.Everyone or Scope.Monitoring));
         Assert.Equal(
             [
-                "DELETE /v1/forks/{fork}", "POST /v1/clients/rules", "POST /v1/forks/{fork}/reconcile", "POST /v1/mirrors/verify",
-                "POST /v1/moves", "POST /v1/topics",
+                "DELETE /v1/forks/{fork}", "POST /v1/apply", "POST /v1/clients/rules", "POST /v1/forks/{fork}/reconcile",
+                "POST /v1/mirrors/verify", "POST /v1/moves", "POST /v1/topics",
             ],
             Named(static route => route is { Scope: Scope.Filtered, Method: not "GET" }));
     }
@@ -75,6 +75,7 @@ public sealed class TenantScopeTests(OperatorWorld world)
             ("/v1/topics", new { tenant = "globex", name = "new" }), ("/v1/topics?tenant=acme", new { tenant = "globex", name = "new" }),
             ("/v1/moves", new { tenant = "globex", topics = (string[])["orders"], to = "us" }), ("/v1/mirrors/verify", new { tenant = "globex" }),
             ("/v1/mirrors/verify", new { ranges = new[] { new { tenant = "globex", topic = "orders", region = "us", partition = 0, from = 0 } } }),
+            ("/v1/apply", new { tenants = new[] { new { name = "globex" } } }),
             ("/v1/tenants/globex/passes?tenant=acme", new { }),
             ("/v1/clients/rules", new { tenant = "globex", action = "switch", to = "us" }),
         ];

@@ -42,6 +42,8 @@ public sealed class ClientTopicTests(RunningRegions regions) : IClassFixture<Run
         ("produce TOPIC FILE; consume TOPIC --format value", 0, "v9.from a file"),
         ("group reset TOPIC --topic TOPIC --to-offset 3 --create; topic create dlq.TOPIC; group park TOPIC TOPIC:0:3; "
             + "dlq show dlq.TOPIC 0:0; dlq replay dlq.TOPIC --all", 0, "0:0 TOPIC 0 10"),
+        ("tenant create TOPIC; topic grant TOPIC --to TOPIC; topic attach demo/TOPIC --tenant TOPIC --as in; topic grants --topic TOPIC; "
+            + "topic detach in --tenant TOPIC; topic revoke TOPIC --from TOPIC", 0, "demo TOPIC TOPIC revoked"),
         ("dlq list TOPIC", 0, "0:9"),
         ("failover plan --region eu --tenant demo", 0, "demo TOPIC none: no writes 10"),
         ("traffic TOPIC", 0, "eu"),
@@ -57,7 +59,6 @@ public sealed class ClientTopicTests(RunningRegions regions) : IClassFixture<Run
     private static readonly Dictionary<string, string> Exempt = new()
     {
         ["fed restore"] = "it needs a bucket and a lost disk: TieredStorageTests",
-        ["fed tenant create"] = "a new tenant has no topics yet",
         ["fed acl add"] = "an ACL has only a name, whether the topic exists or not",
         ["fed acl remove"] = "the same",
     };

@@ -16,6 +16,7 @@ internal static class TenantCases
         "policy set acks=all", "policy show", "quota set produce=1MB/s", "quota why", "restore t", "tenant show", "traffic t",
         "topic create t", "topic describe t", "topic alter t --partitions 2", "topic delete t --yes", "topic move t --to us",
         "topic remove-region t --region us", "topic reassign t --cancel", "topic delete-records t --all --yes", "topic settings t",
+        "topic grant t --to r", "topic revoke t --from r", "topic attach o/t --as a", "topic detach a",
     ];
 
     /// <summary>They show the default tenant, or all.</summary>
@@ -23,6 +24,7 @@ internal static class TenantCases
     [
         "audit", "bundle list", "clients list", "clients rules", "dlq list", "doctor", "drill list", "export", "group list",
         "mirror processes", "mirror status", "mirror verify", "moves", "quota show", "tenant moves", "topic list", "traffic", "usage",
+        "topic grants",
     ];
 
     /// <summary>They take a credential, or get a pass.</summary>

@@ -1,3 +1,4 @@
+using Federation.Control.Grants;
 using Federation.Core.Bundles;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
@@ -28,8 +29,14 @@ internal sealed class TenantExport
         var notes = new List<string>();
         var topics = image.Topics.Values.ToLookup(static topic => topic.Tenant);
         var quotas = image.Quotas.Values.ToLookup(static quota => quota.Tenant);
+        var grants = GrantResources.All(image).ToLookup(static grant => grant.Owner);
         var tenants = image.Tenants.Tenants.Values.Where(account => account.State != TenantState.Deleted && account.Id.Name == (tenant ?? account.Id.Name))
-            .Select(account => new TenantExport(image, account, notes).Describe(topics[account.Id], quotas[account.Id.Name])).ToArray();
+            .Select(account => new TenantExport(image, account, notes).Describe(topics[account.Id], quotas[account.Id.Name]) with
+            {
+                Grants = !grants.Contains(account.Id.Name) ? null : grants[account.Id.Name].GroupBy(static grant => grant.Topic)
+                    .ToDictionary(static topic => topic.Key, static topic => topic.Select(static grant => grant.Reader).ToArray()),
+                Attachments = GrantResources.AttachmentsOf(image, account.Id.Name) is { Count: > 0 } attached ? attached : null,
+            }).ToArray();
         return new(tenants, [.. notes]);
     }
 

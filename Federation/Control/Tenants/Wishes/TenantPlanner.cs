@@ -23,6 +23,9 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
     private readonly HashSet<string> _names = new(StringComparer.Ordinal);
     private FederationImage _image = image;
 
+    /// <summary>The ledger's image after the planned changes.</summary>
+    public FederationImage Image => _image;
+
     /// <summary>All differences.</summary>
     public List<ApplyChange> Changes { get; } = [];
 

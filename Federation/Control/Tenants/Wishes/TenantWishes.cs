@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Federation.Control.Access;
 using Federation.Control.Ledger;
 using Federation.Control.Onboarding;
 using Federation.Core.Bundles;
@@ -17,7 +18,10 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
 
     /// <summary>Returns the differences, and applies them unless one of them is not possible or the request is a dry run.</summary>
-    public async Task<ApplyResult> ApplyAsync(ApplyBody body, CancellationToken cancel)
+    public Task<ApplyResult> ApplyAsync(ApplyBody body, CancellationToken cancel) => ApplyAsync(body, caller: null, cancel);
+
+    /// <summary>The same, and notes changes of shared topics for the audit log.</summary>
+    internal async Task<ApplyResult> ApplyAsync(ApplyBody body, Caller? caller, CancellationToken cancel)
     {
         var wishes = body.Tenants ?? [];
         if (wishes.Length > ApplyBody.MaxTenants)
@@ -33,11 +37,14 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             planner.Plan(i, wishes[i]);
         }
 
+        var sharing = new GrantPlan(control, planner);
+        await sharing.PlanAsync(wishes, cancel).ConfigureAwait(false);
         var checks = planner.Tenants.SelectMany(tenant => tenant.Settings.Select(settings => CheckAsync(tenant, settings, cancel)));
         planner.Problems.AddRange((await Task.WhenAll(checks).ConfigureAwait(false)).OfType<ApplyProblem>());
 
         var pending = new List<string>(warnings);
         var credentials = new List<IssuedCredential>();
+        var ofSharing = new List<string>();
         if (!body.DryRun && planner.Problems.Count == 0)
         {
             foreach (var tenant in planner.Tenants)
@@ -52,12 +59,14 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
                     pending.Add($"tenant {tenant.Name}: {e.Message}; apply again");
                 }
             }
+
+            ofSharing = await sharing.ApplyAsync(caller, pending, () => clock.Monotonic >= end, cancel).ConfigureAwait(false);
         }
 
         var policies = planner.Tenants.Where(_ => !body.DryRun && planner.Problems.Count == 0)
             .SelectMany(static tenant => tenant.Commands).OfType<FederationCommand.SetPolicy>();
         var effects = await Task.WhenAll(policies.Select(set => PolicyWarnings.FindAsync(control, set, cancel))).ConfigureAwait(false);
-        string[] all = [.. effects.SelectMany(static some => some)];
+        string[] all = [.. effects.SelectMany(static some => some), .. ofSharing];
         return Answer(planner.Changes, planner.Problems, pending, credentials) with { Warnings = all.Length > 0 ? all : null };
     }
 

@@ -4,6 +4,7 @@ using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Applications;
 using Federation.Gateway.Connections;
+using Federation.Gateway.Grants;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Sharing;
 using Federation.Gateway.Subscriptions;
@@ -62,6 +63,9 @@ internal sealed class Tenant(
     /// <inheritdoc cref="AliasConnections"/>
     public AliasConnections Aliases { get; } = new();
 
+    /// <summary>The other tenants' topics that the tenant reads.</summary>
+    public Attachments Attachments { get; } = new(services.Options.Directory, view);
+
     public AnswerFilter Filter { get; } = new(view);
 
     public ConfigView Configs { get; } = new(view);
@@ -107,6 +111,11 @@ internal sealed class Tenant(
             Requests = Requests, Answers = Answers, Fetches = Fetches,
         };
     });
+
+    /// <summary>The tenant's name of an own or attached topic, by the tenant's id; null if the gateway does not know it.</summary>
+    public string? NameOf(Guid id) =>
+        Attachments.Granted is { IsEmpty: false } granted && granted.ByAliasId(topicIds.ToCluster(id)) is { } shared
+            ? shared.Alias : topicIds.NameOf(id);
 
     /// <summary>Whether a topic of the cluster belongs to the tenant and is federated.</summary>
     public bool IsFederated(string clusterName) => view.Names.Owns(clusterName) && isFederated(clusterName);

@@ -50,7 +50,8 @@ internal sealed class TopicIdTable : IDisposable
 
     public void Dispose() => _cipher.Dispose();
 
-    private void Learn(Guid id, string? name)
+    /// <summary>Remembers the tenant's name for one of its ids.</summary>
+    public void Learn(Guid id, string? name)
     {
         // An active-active topic has two names. Keep the regional one, which is longer: the plain name means another topic once this region writes, too.
         if (name is null || id == Guid.Empty || (_names.TryGetValue(id, out var known) && known.Length >= name.Length))

@@ -19,7 +19,21 @@ public static class ConsumerProtocolBytes
     public static ReadOnlyMemory<byte> RewriteAssignment(ReadOnlyMemory<byte> bytes, Func<string, string> rename) =>
         Rewrite<ConsumerProtocolAssignment>(bytes, rename);
 
-    private static ReadOnlyMemory<byte> Rewrite<T>(ReadOnlyMemory<byte> bytes, Func<string, string> rename)
+    /// <summary>A member's subscription with only some of its topics, and their names replaced.</summary>
+    public static ReadOnlyMemory<byte> RewriteSubscription(
+        ReadOnlyMemory<byte> bytes, Func<string, string> rename, Func<string, bool> keeps) =>
+        Rewrite<ConsumerProtocolSubscription>(bytes, rename, subscription =>
+        {
+            subscription.Topics.RemoveAll(topic => !keeps(topic));
+            subscription.OwnedPartitions.RemoveAll(owned => !keeps(owned.Topic));
+        });
+
+    /// <summary>A member's assignment with only some of its topics, and their names replaced.</summary>
+    public static ReadOnlyMemory<byte> RewriteAssignment(
+        ReadOnlyMemory<byte> bytes, Func<string, string> rename, Func<string, bool> keeps) =>
+        Rewrite<ConsumerProtocolAssignment>(bytes, rename, all => all.AssignedPartitions.RemoveAll(assigned => !keeps(assigned.Topic)));
+
+    private static ReadOnlyMemory<byte> Rewrite<T>(ReadOnlyMemory<byte> bytes, Func<string, string> rename, Action<T>? filter = null)
         where T : IWireMessage<T>, new()
     {
         var message = new T();
@@ -43,6 +57,7 @@ public static class ConsumerProtocolBytes
             return bytes;
         }
 
+        filter?.Invoke(message);
         message.Visit(new TopicNameVisitor(rename), layout);
         using var writer = new FrameWriter(bytes.Length + 64);
         writer.WriteInt16(version);

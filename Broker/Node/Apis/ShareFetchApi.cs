@@ -28,6 +28,7 @@ internal sealed class ShareFetchApi(ShareBroker shares, FindBroker find) : Api<S
         }
 
         session.HoldsDeadLetters = request.HoldsDeadLetters;
+        request.Topics.ForEach(topic => session.SetAlias(topic.TopicId, topic.Alias));
         var acknowledging = asked.Where(static partition => partition.Batches.Count > 0).Select(partition => (partition.Id, Result: session.AcknowledgeAsync(
             partition.Id, partition.Batches.Select(static batch => (batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes)), request.IsRenewAck))).ToList();
         shares.Sessions.CloseIfLast(session, request.ShareSessionEpoch);

@@ -9,7 +9,7 @@ namespace Broker.Node.Sharing;
 /// <summary>Reads records of a partition, and makes one batch of their dead letters. Used once.</summary>
 /// <param name="copiesRecords">Whether dead letters have the key, value and headers of their records.</param>
 /// <param name="maxBytes">max.message.bytes of the dead-letter topic.</param>
-internal sealed class DeadLetterBatch(Partition source, string groupId, string tenantPrefix, bool copiesRecords, int maxBytes, long nowMs)
+internal sealed class DeadLetterBatch(Partition source, string groupId, ReadingTenant tenant, bool copiesRecords, int maxBytes, long nowMs)
 {
     private const int ReadBytes = 256 * 1024;
     private const int MaxReads = 100;
@@ -105,7 +105,9 @@ internal sealed class DeadLetterBatch(Partition source, string groupId, string t
     private bool TryAdd(RecordRun run, long offset, byte[]? key, byte[]? value, List<RecordHeader> own)
     {
         var message = run.State == RecordState.Rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.";
-        RecordHeader[] headers = [.. own, .. new DeadLetter(ToTenant(source.Topic.Name), source.Index, offset, ToTenant(groupId), run.Deliveries, message).Headers()];
+        var topic = tenant.Alias ?? ToTenant(source.Topic.Name);
+        var letter = new DeadLetter(topic, source.Index, offset, ToTenant(groupId), run.Deliveries, message);
+        RecordHeader[] headers = [.. own, .. letter.Headers()];
         var bytes = OverheadBytes + (key?.Length ?? 0) + (value?.Length ?? 0) + headers.Sum(static header => (long)OverheadBytes + Encoding.UTF8.GetByteCount(header.Key) + (header.Value?.Length ?? 0));
         if (_letters.Count > 0 && _bytes + bytes > Math.Min(maxBytes, ReadBytes))
         {
@@ -117,5 +119,5 @@ internal sealed class DeadLetterBatch(Partition source, string groupId, string t
         return true;
     }
 
-    private string ToTenant(string name) => name.StartsWith(tenantPrefix, StringComparison.Ordinal) ? name[tenantPrefix.Length..] : name;
+    private string ToTenant(string name) => name.StartsWith(tenant.Prefix, StringComparison.Ordinal) ? name[tenant.Prefix.Length..] : name;
 }

@@ -9,6 +9,11 @@ using Protocol.Wire.Messages;
 
 namespace Broker.Node.Sharing;
 
+/// <summary>What a gateway has said about the tenant of a share group.</summary>
+/// <param name="Alias">The tenant's name for the topic, if that belongs to another tenant.</param>
+/// <param name="IsHeld">The tenant may store no more records.</param>
+internal readonly record struct ReadingTenant(string Prefix, string? Alias, bool IsHeld);
+
 /// <summary>The result of one attempt to store dead letters.</summary>
 /// <param name="Parked">The records that need none any more.</param>
 /// <param name="Problem">Why none were stored; null if some were.</param>
@@ -32,17 +37,17 @@ internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore meta
     public long Written => Volatile.Read(ref _written);
 
     /// <summary>Stores the dead letters of the first records, as many as fit into one batch. Never throws.</summary>
-    /// <param name="isHeld">The tenant may store no more records.</param>
-    public async Task<ParkResult> WriteAsync(Partition source, string groupId, ShareSettings settings, string tenantPrefix, bool isHeld, IReadOnlyList<RecordRun> runs)
+    public async Task<ParkResult> WriteAsync(
+        Partition source, string groupId, ShareSettings settings, ReadingTenant tenant, IReadOnlyList<RecordRun> runs)
     {
-        var (image, name) = (metadata.Image, settings.DeadLetterTopic);
+        var (image, name, isHeld) = (metadata.Image, settings.DeadLetterTopic, tenant.IsHeld);
         if (name.Length == 0)
         {
             // The group has given up its dead-letter topic since.
             return new(runs);
         }
 
-        var why = DeadLetterTopics.WhyUnusable(image, name, tenantPrefix)
+        var why = DeadLetterTopics.WhyUnusable(image, name, tenant.Prefix)
             ?? (name == source.Topic.Name ? "The group reads its own dead-letter topic."
                 : isHeld ? $"{name} takes no records, because the tenant has used up its quota for storage or for producing. `fed quota why` shows which." : null);
         if (why is not null || image.Find(name) is not { } topic)
@@ -52,7 +57,8 @@ internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore meta
 
         try
         {
-            var letters = new DeadLetterBatch(source, groupId, tenantPrefix, settings.CopiesRecords, partitions.FindTopic(name)?.Settings.MaxBatchBytes ?? 0, options.Clock.WallMs);
+            var maxBytes = partitions.FindTopic(name)?.Settings.MaxBatchBytes ?? 0;
+            var letters = new DeadLetterBatch(source, groupId, tenant, settings.CopiesRecords, maxBytes, options.Clock.WallMs);
             var parked = await DiskReads.RunAsync(ColdReader.TenantOf(source.Topic.Name), () => letters.Fill(runs)).ConfigureAwait(false);
             var batch = letters.Build();
             var (error, message) = letters.Count == 0 ? (ErrorCode.None, null) : await AppendAsync(topic, source.Index % topic.PartitionCount, batch).ConfigureAwait(false);

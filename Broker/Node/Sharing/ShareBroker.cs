@@ -63,7 +63,8 @@ internal sealed class ShareBroker : IAsyncDisposable
     public void Remove(SharedLog log) => _logs.TryRemove(KeyValuePair.Create((log.GroupId, log.Id), log));
 
     /// <summary>One problem for each group and topic whose dead letters cannot be stored.</summary>
-    public IEnumerable<BrokerProblem> Problems() => _logs.Values.Select(static log => (log.GroupId, log.Topic, Why: log.DeadLetterProblem)).Where(static log => log.Why is not null)
+    public IEnumerable<BrokerProblem> Problems() => _logs.Values
+        .Select(static log => (log.GroupId, Topic: log.TopicOfGroup, Why: log.DeadLetterProblem)).Where(static log => log.Why is not null)
         .DistinctBy(static log => (log.GroupId, log.Topic))
         .Select(static log => new BrokerProblem(BrokerProblemKind.DeadLetters, $"share group {log.GroupId} cannot park records of {log.Topic}: {log.Why}", log.Topic));
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Broker.Core.Groups;
 using Broker.Core.Groups.Modern;
 using Broker.Core.Sharing;
@@ -35,6 +36,7 @@ internal sealed class ShareSession(ShareBroker shares, string groupId, string me
     private readonly HashSet<SharedLog> _read = [];
     private volatile TaskCompletionSource? _signal;
     private volatile Tuple<GroupCluster, ShareSettings>? _settings;
+    private volatile ImmutableDictionary<Guid, string> _aliases = ImmutableDictionary<Guid, string>.Empty;
     private int _first;
     private bool _isClosed;
 
@@ -48,6 +50,18 @@ internal sealed class ShareSession(ShareBroker shares, string groupId, string me
     public bool HoldsDeadLetters { get; set; }
 
     public ShareSettings Settings => shares.Groups.Cluster is var cluster && _settings is { } known && known.Item1 == cluster ? known.Item2 : (_settings = new(cluster, ShareSettings.Of(cluster, groupId))).Item2;
+
+    /// <summary>The member's name for another tenant's topic; null for an own topic.</summary>
+    public string? AliasOf(Guid topicId) => _aliases.GetValueOrDefault(topicId);
+
+    /// <summary>Records the member's name for a topic, unless it is empty.</summary>
+    public void SetAlias(Guid topicId, string alias)
+    {
+        if (alias.Length is > 0 and <= Limits.MaxTopicNameChars && _aliases.Count <= Limits.MaxShareSessionPartitions)
+        {
+            _aliases = _aliases.SetItem(topicId, alias);
+        }
+    }
 
     /// <summary>There may be records for a fetch that waits. Takes no lock.</summary>
     public void Wake() => _signal?.TrySetResult();

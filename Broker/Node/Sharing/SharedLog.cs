@@ -34,11 +34,14 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
     private int _isWatching;
     private volatile bool _isDropped;
     private volatile Parking? _parking;
-    private (string TenantPrefix, bool HoldsDeadLetters) _tenant = ("", false);
+    private ReadingTenant _tenant = new("", Alias: null, IsHeld: false);
 
     public string GroupId => groupId;
 
     public string Topic => partition.Topic.Name;
+
+    /// <summary>The topic's qualified name in the group's tenant, which may have attached it under an alias.</summary>
+    public string TopicOfGroup => _tenant is { Alias: { } alias } tenant ? tenant.Prefix + alias : Topic;
 
     public PartitionId Id { get; } = new(partition.Topic.Id, partition.Index);
 
@@ -84,7 +87,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
                 return new(ErrorCode.UnknownTopicOrPartition, "The group does not exist, or is not a share group.");
             }
 
-            _tenant = (session.TenantPrefix, session.HoldsDeadLetters);
+            _tenant = new(session.TenantPrefix, session.AliasOf(Id.TopicId), session.HoldsDeadLetters);
             try
             {
                 return _isDropped || !IsLed ? null : Read(session, limits, hasOthers);
@@ -281,7 +284,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
                 _ = CallAsync(call.Value);
                 break;
             case ShareEffect.Park park:
-                _ = ParkAsync(park.Runs, _tenant.TenantPrefix, _tenant.HoldsDeadLetters);
+                _ = ParkAsync(park.Runs, _tenant);
                 break;
             case ShareEffect.Answer answer when _acknowledging.Remove(answer.Request, out var waiting):
                 waiting.SetResult((answer.Error, answer.Message));
@@ -300,10 +303,11 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
         Run(machine => machine.OnAnswer(answer, shares.Clock.Now));
     }
 
-    private async Task ParkAsync(IReadOnlyList<RecordRun> runs, string tenantPrefix, bool isHeld)
+    private async Task ParkAsync(IReadOnlyList<RecordRun> runs, ReadingTenant tenant)
     {
         await Task.Yield();
-        var result = await shares.DeadLetters.WriteAsync(partition, groupId, ShareSettings.Of(shares.Groups.Cluster, groupId), tenantPrefix, isHeld, runs).ConfigureAwait(false);
+        var settings = ShareSettings.Of(shares.Groups.Cluster, groupId);
+        var result = await shares.DeadLetters.WriteAsync(partition, groupId, settings, tenant, runs).ConfigureAwait(false);
         Interlocked.Add(ref _deadLetterBytes, result.Bytes);
         _parking = new(result.Problem, shares.Clock.Monotonic);
         Run(machine => machine.OnParked(result.Parked, shares.Clock.Now));

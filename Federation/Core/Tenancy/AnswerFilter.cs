@@ -73,7 +73,7 @@ public sealed class AnswerFilter(TenantView view)
     public void TopicPartitions(DescribeTopicPartitionsResponse answer)
     {
         answer.Topics.RemoveAll(topic => topic.Name is not { } name || IsForeign(name));
-        if (answer.NextCursor is { } next && !view.Names.Owns(next.TopicName))
+        if (answer.NextCursor is { } next && !view.Names.Owns(next.TopicName) && !view.Names.Shows(next.TopicName))
         {
             answer.NextCursor = null;
         }

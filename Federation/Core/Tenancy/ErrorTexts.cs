@@ -72,6 +72,11 @@ public sealed class ErrorTexts(TenantNames names, Func<string, bool>? said = nul
             return word[names.Prefix.Length..];
         }
 
+        if (names.Attached.ByClusterName(word) is { } shared)
+        {
+            return shared.Alias;
+        }
+
         if (followedByPort && word.Length > 0)
         {
             return Hidden;

@@ -17,7 +17,13 @@ public sealed class TenantNames
     // No topic's name has this character. So a client that names a commit log gets the cluster's answer for a topic that does not exist.
     private const string NoTopic = "#";
 
+    // Follows an alias whose topic is not served, so that the alias does not mean an own topic with the same name.
+    private const string Unserved = NoTopic + "shared";
+
     private readonly string _prefix;
+
+    // The instance whose _asked applies.
+    private readonly TenantNames _connection;
     private readonly Func<string, string?>? _regional;
     private ImmutableDictionary<string, string> _asked = ImmutableDictionary<string, string>.Empty;
 
@@ -29,7 +35,17 @@ public sealed class TenantNames
         Tenant = tenant;
         _prefix = QualifiedName.PrefixOf(tenant);
         _regional = regional;
+        _connection = this;
     }
+
+    private TenantNames(TenantNames own, AttachedTopics attached)
+        : this(own.Tenant, own._regional) => (_connection, Attached) = (own._connection, attached);
+
+    /// <summary>The topics of other tenants that these names include.</summary>
+    internal AttachedTopics Attached { get; } = AttachedTopics.None;
+
+    /// <summary>The same connection's names, in which aliases mean the attached topics. Only for requests that change no topic.</summary>
+    internal TenantNames With(AttachedTopics attached) => new(this, attached);
 
     /// <summary>
     /// Creates an instance for one connection. It remembers which active-active topics the client requested by plain name, and uses these names in responses.
@@ -60,6 +76,11 @@ public sealed class TenantNames
     /// <summary>The tenant's topic as the cluster knows it.</summary>
     public string TopicToCluster(string name)
     {
+        if (Attached.ByAlias(name) is { } shared)
+        {
+            return shared.IsServed ? shared.ClusterName : _prefix + name + Unserved;
+        }
+
         if (Bundles.FederatedBundle.IsLog(name))
         {
             return _prefix + name + NoTopic;
@@ -71,19 +92,21 @@ public sealed class TenantNames
         }
 
         var clusterName = _prefix + regional;
-        ImmutableInterlocked.TryAdd(ref _asked, clusterName, name);
+        ImmutableInterlocked.TryAdd(ref _connection._asked, clusterName, name);
         return clusterName;
     }
 
     /// <summary>The tenant's name for a topic of the cluster; see <see cref="ToTenant"/>.</summary>
-    public string TopicToTenant(string clusterName) => PlainNameOf(clusterName)
+    public string TopicToTenant(string clusterName) => AliasOf(clusterName) ?? PlainNameOf(clusterName)
         ?? (clusterName.EndsWith(NoTopic, StringComparison.Ordinal) && IsLog(clusterName) ? clusterName[_prefix.Length..^NoTopic.Length] : ToTenant(clusterName));
 
-    /// <summary>Whether a topic of the cluster is this tenant's, and its clients may see it. They do not see the commit logs of its bundles.</summary>
-    public bool Shows(string clusterName) => Owns(clusterName) && (!IsLog(clusterName) || clusterName.EndsWith(NoTopic, StringComparison.Ordinal));
+    /// <summary>Whether clients see a topic of the cluster: an attached one, or an own one other than a bundle's commit log.</summary>
+    public bool Shows(string clusterName) => Owns(clusterName)
+        ? !IsBehindAlias(clusterName) && (!IsLog(clusterName) || clusterName.EndsWith(NoTopic, StringComparison.Ordinal))
+        : Attached.ByClusterName(clusterName) is not null;
 
     /// <summary>The plain name of an active-active topic, if this connection has asked for the cluster's topic by it; else null.</summary>
-    public string? PlainNameOf(string clusterName) => _asked.GetValueOrDefault(clusterName);
+    public string? PlainNameOf(string clusterName) => _connection._asked.GetValueOrDefault(clusterName);
 
     /// <summary>
     /// The tenant's group as the cluster knows it. The empty group is legal where positions are merely stored, so it gets the prefix
@@ -108,6 +131,20 @@ public sealed class TenantNames
         Owns(clusterName) ? clusterName[_prefix.Length..]
         : IsNeverLegal(clusterName) ? clusterName
         : throw new ForeignNameException($"the cluster answered tenant {Tenant} with '{clusterName}'");
+
+    /// <summary>Whether a name stands on the cluster for an alias whose topic is not served.</summary>
+    internal static bool IsUnserved(string? clusterName) => clusterName?.EndsWith(Unserved, StringComparison.Ordinal) == true;
+
+    /// <summary>Whether <see cref="TopicToTenant"/> accepts a name.</summary>
+    internal bool CanTranslate(string clusterName) => Owns(clusterName) || IsNeverLegal(clusterName) || AliasOf(clusterName) is not null;
+
+    /// <summary>Whether an own topic has the name of an alias. Clients see it again when the sharing ends.</summary>
+    internal bool IsBehindAlias(string clusterName) =>
+        Owns(clusterName) && Attached.ByAlias(clusterName.AsSpan(_prefix.Length)) is not null;
+
+    private string? AliasOf(string clusterName) => IsUnserved(clusterName) && Owns(clusterName)
+        ? clusterName[_prefix.Length..^Unserved.Length]
+        : Attached.ByClusterName(clusterName)?.Alias;
 
     private bool IsLog(string clusterName) => Owns(clusterName) && Bundles.FederatedBundle.IsLog(clusterName.AsSpan(_prefix.Length));
 

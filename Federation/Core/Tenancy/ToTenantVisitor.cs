@@ -1,3 +1,4 @@
+using Protocol.Wire;
 using Protocol.Wire.Codec;
 
 namespace Federation.Core.Tenancy;
@@ -63,9 +64,10 @@ public sealed class ToTenantVisitor(
 
     public override string? ErrorText(string? text) => text is null ? null : new ErrorTexts(view.Names, said, unknown).ToTenant(text);
 
-    public override ReadOnlyMemory<byte> ConsumerSubscription(ReadOnlyMemory<byte> bytes) =>
-        protocolType is null or "consumer" ? ConsumerProtocolNames.RewriteSubscription(bytes, view.Names.TopicToTenant) : bytes;
+    // Members may still have a topic that is no longer shared with the tenant. Their group continues with the other topics.
+    public override ReadOnlyMemory<byte> ConsumerSubscription(ReadOnlyMemory<byte> bytes) => protocolType is null or "consumer"
+        ? ConsumerProtocolBytes.RewriteSubscription(bytes, view.Names.TopicToTenant, view.Names.CanTranslate) : bytes;
 
-    public override ReadOnlyMemory<byte> ConsumerAssignment(ReadOnlyMemory<byte> bytes) =>
-        protocolType is null or "consumer" ? ConsumerProtocolNames.RewriteAssignment(bytes, view.Names.TopicToTenant) : bytes;
+    public override ReadOnlyMemory<byte> ConsumerAssignment(ReadOnlyMemory<byte> bytes) => protocolType is null or "consumer"
+        ? ConsumerProtocolBytes.RewriteAssignment(bytes, view.Names.TopicToTenant, view.Names.CanTranslate) : bytes;
 }

@@ -24,8 +24,32 @@ internal sealed class ConsumerGroupHeartbeatApi : CoordinatorApi<ConsumerGroupHe
     protected override ConsumerGroupHeartbeatResponse Refused(GatewayRequest r, ConsumerGroupHeartbeatRequest request, ErrorCode error) =>
         new() { ErrorCode = (short)error, ErrorMessage = r.Access?.Refusal };
 
-    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ConsumerGroupHeartbeatRequest request) =>
-        await r.Connection.Patterns.ResolveAsync(r, request).ConfigureAwait(false) is { } refusal ? r.Write(refusal) : await base.ServeAsync(r, request).ConfigureAwait(false);
+    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ConsumerGroupHeartbeatRequest request)
+    {
+        if (await r.Connection.Patterns.ResolveAsync(r, request).ConfigureAwait(false) is { } refusal)
+        {
+            return r.Write(refusal);
+        }
+
+        if (r.Connection.Members.HasMissedTopic(r, request.GroupId, request.MemberId, request.MemberEpoch))
+        {
+            return r.Write(Refused(r, request, ErrorCode.FencedMemberEpoch));
+        }
+
+        request.SubscribedTopicNames ??=
+            await r.Connection.Members.RenewAsync(r, request.GroupId, request.MemberId, request.MemberEpoch).ConfigureAwait(false);
+        return await base.ServeAsync(r, request).ConfigureAwait(false);
+    }
+
+    protected override async ValueTask CompleteAsync(
+        GatewayRequest r, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response)
+    {
+        var (member, assigned) = ((request.GroupId, response.MemberId ?? request.MemberId), response.Assignment?.TopicPartitions);
+        var sent = response.ErrorCode == 0 ? request.SubscribedTopicNames : null;
+        var foreign = await r.Connection.Members.ConfirmAsync(r, member, sent, assigned?.Select(static topic => topic.TopicId))
+            .ConfigureAwait(false);
+        assigned?.RemoveAll(topic => foreign.Contains(topic.TopicId));
+    }
 
     protected override void Change(GatewayRequest r, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response)
     {

@@ -40,6 +40,9 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
     {
     }
 
+    /// <summary>Like <see cref="Change"/>, for an answer that needs a further request.</summary>
+    protected virtual ValueTask CompleteAsync(GatewayRequest r, TRequest request, TResponse response) => default;
+
     protected sealed override bool Knows(GatewayRequest r, TRequest request) => base.Knows(r, request) && CoordinatorCalls.Knows(r, IsTransaction, ClusterKey(r, request));
 
     protected sealed override async ValueTask LookUpAsync(GatewayRequest r, TRequest request)
@@ -91,6 +94,7 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
             response = Refused(r, request, error);
         }
 
+        await CompleteAsync(r, request, response).ConfigureAwait(false);
         Change(r, request, response);
         r.ToTenant(response, protocolType);
         return r.Write(response);

@@ -27,6 +27,12 @@ internal sealed class DescribeTopicPartitionsApi : GatewayApi<DescribeTopicParti
             return Answer.Close;
         }
 
+        var isListed = request.Topics.Count == 0 && !r.Attached.IsEmpty;
+        if (isListed && !await NameAllAsync(r, request).ConfigureAwait(false))
+        {
+            return Answer.Close;
+        }
+
         var isAll = request.Topics.Count == 0;
         r.ToCluster(request, broker.NodeId);
         var prefix = r.Tenant.Names.Prefix;
@@ -42,7 +48,7 @@ internal sealed class DescribeTopicPartitionsApi : GatewayApi<DescribeTopicParti
         }
 
         var answer = reply.Message;
-        r.Tenant.Filter.TopicPartitions(answer);
+        r.Translation.Filter.TopicPartitions(answer);
 
         // The cursor must not name a topic that the client may not describe. So move it to the next topic that the client may describe.
         while (isAll && answer.NextCursor is { } next && !MayDescribe(r, next.TopicName))
@@ -55,16 +61,32 @@ internal sealed class DescribeTopicPartitionsApi : GatewayApi<DescribeTopicParti
                 return Answer.Close;
             }
 
-            r.Tenant.Filter.TopicPartitions(further.Message);
+            r.Translation.Filter.TopicPartitions(further.Message);
             answer.NextCursor = further.Message.Topics.Find(topic => MayDescribe(r, topic.Name!)) is { } visible
                 ? new() { TopicName = visible.Name! } : further.Message.NextCursor;
         }
 
         r.ToTenant(answer);
+        answer.Topics.RemoveAll(topic => isListed && topic is { ErrorCode: not 0, Partitions: [] });
         return r.Write(answer);
+    }
+
+    /// <summary>Attached topics lack the prefix, so a reader's request names all its topics. False: the cluster does not answer.</summary>
+    private static async ValueTask<bool> NameAllAsync(GatewayRequest r, DescribeTopicPartitionsRequest request)
+    {
+        if (await r.Tenant.Topics.ListAsync(r, r.Connection.Clock.Monotonic).ConfigureAwait(false) is not { } topics)
+        {
+            return false;
+        }
+
+        // Brokers refuse a cursor at a topic that the request does not name.
+        var names = topics.Where(name => r.Access?.May(AclOperation.Describe, AclResource.Topic, name) != false)
+            .Union(request.Cursor is { } cursor ? [cursor.TopicName] : []);
+        request.Topics = [.. names.Select(static name => new DescribeTopicPartitionsRequest.TopicRequest { Name = name })];
+        return true;
     }
 
     /// <param name="clusterName">The cluster's name of one of the tenant's topics.</param>
     private static bool MayDescribe(GatewayRequest r, string clusterName) =>
-        r.Access?.May(AclOperation.Describe, AclResource.Topic, r.Connection.View.Names.TopicToTenant(clusterName)) != false;
+        r.Access?.May(AclOperation.Describe, AclResource.Topic, r.Names.TopicToTenant(clusterName)) != false;
 }

@@ -122,10 +122,11 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
     }
 
     /// <summary>The session's topics whose leaders were forgotten after an error, with the tenant's names.</summary>
-    private static List<(string Name, Guid Id)> WithoutLeaders(GatewayRequest r) => r.Cluster.Routes.IsSingle ? [] :
+    private static List<(string Name, Guid Id)> WithoutLeaders(GatewayRequest r) =>
+        r.Cluster.Routes.IsSingle || r.Connection.Fetches.Attached != r.Attached ? [] :
     [
         .. r.Connection.Fetches.FailedTopics.Where(topic => !r.Cluster.Routes.Knows(topic.Name, topic.Id))
-            .Select(topic => (r.Connection.View.Names.TopicToTenant(topic.Name), r.Tenant.TopicIds.ToTenant(topic.Id))),
+            .Select(topic => (r.Names.TopicToTenant(topic.Name), r.Translation.IdToTenant(topic.Id))),
     ];
 
     private async ValueTask<Answer> ServeWholeAsync(GatewayRequest r, FetchRequest request)
@@ -145,22 +146,29 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             throw;
         }
 
-        return r.Write(LeaveStep.PausesReads(r) ? Nothing() : response, reply is null ? [] : [reply]);
+        return r.Write(LeaveStep.PausesReads(r) || r.HaveGrantsChanged ? Nothing() : response, reply is null ? [] : [reply]);
     }
 
     private async ValueTask<Answer> GatherAsync(GatewayRequest r, FetchRequest request)
     {
         var state = r.Connection.Fetches;
-        var gather = state.Take() ?? new(new(r.Version, request.IsolationLevel));
+        var gather = state.Take() ?? new(new(r.Version, request.IsolationLevel), r.Attached);
         List<UpstreamReply<FetchResponse>> replies = [];
         FetchResponse response;
         try
         {
+            if (gather.Attached != r.Attached)
+            {
+                // The client finds no session, and names all its partitions again.
+                gather.End(r);
+                gather = new(new(r.Version, request.IsolationLevel), r.Attached);
+            }
+
             var error = gather.Fetches.Check(request, r.Version);
             if (error == ErrorCode.None && !gather.Fetches.Fits(request, r.Version))
             {
                 gather.End(r);
-                gather = new(new(r.Version, request.IsolationLevel));
+                gather = new(new(r.Version, request.IsolationLevel), r.Attached);
             }
 
             response = error == ErrorCode.None ? await gather.RunAsync(r, request, replies).ConfigureAwait(false) : new() { ErrorCode = (short)error };
@@ -182,6 +190,6 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             throw;
         }
 
-        return r.Write(LeaveStep.PausesReads(r) ? Nothing() : response, [.. replies]);
+        return r.Write(LeaveStep.PausesReads(r) || r.HaveGrantsChanged ? Nothing() : response, [.. replies]);
     }
 }

@@ -46,8 +46,8 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
     {
     }
 
-    /// <summary>The ids of the topics in an answer, which has the tenant's ids.</summary>
-    protected virtual IEnumerable<Guid> AnsweredTopicIds(TResponse response) => [];
+    /// <summary>Like <see cref="Clean"/>, for topics that the answer has only by id. ACLs know their names afterwards.</summary>
+    protected virtual ValueTask CleanIdsAsync(GatewayRequest r, UpstreamBroker? coordinator, TRequest part, TResponse response) => default;
 
     /// <summary>Merges another part's answer into the first, except for the groups.</summary>
     protected abstract void Merge(TResponse into, TResponse part);
@@ -82,6 +82,7 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
                 OnCoordinatorLost(response);
             }
 
+            await CleanIdsAsync(r, parts[i].Broker, parts[i].Request, response).ConfigureAwait(false);
             Clean(r, response);
             ToTenant(r, response);
             if (merged is null)
@@ -93,12 +94,6 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
                 Answers(merged).AddRange(Answers(response));
                 Merge(merged, response);
             }
-        }
-
-        if (r.Access is not null)
-        {
-            // ACLs have the names of topics. If the client asked for all topics, the answer may have ids that the gateway has not seen with their names.
-            await r.LookUpTopicsAsync([.. AnsweredTopicIds(merged!).Where(id => !r.KnowsName(id)).Distinct().Select(static id => ("", id))]).ConfigureAwait(false);
         }
 
         return r.Write(merged!, [.. replies.OfType<IDisposable>()]);

@@ -19,7 +19,7 @@ internal sealed class ListConfigResourcesApi : GatewayApi<ListConfigResourcesReq
             return Answer.Close;
         }
 
-        r.Tenant.Filter.Resources(reply.Message);
+        r.Translation.Filter.Resources(reply.Message);
         r.ToTenant(reply.Message);
         r.Brokers.Spread(reply.Message, r.ListedBrokers);
         return r.Write(reply.Message);

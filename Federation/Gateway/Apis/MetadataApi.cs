@@ -40,7 +40,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         // If no topic is left, a request of version 0 asks for all topics.
         var isNone = internals is not null && request.Topics!.Count == 0;
-        var federated = isAll ? null : await TakeFederatedAsync(r, request).ConfigureAwait(false);
+        var federated = isAll ? AskForAttached(r, request) : await TakeFederatedAsync(r, request).ConfigureAwait(false);
         var createsHere = kept is not null && request.AllowAutoTopicCreation;
         request.AllowAutoTopicCreation &= !createsHere;
         using var reply = await AskClusterAsync(r, request, isAll).ConfigureAwait(false);
@@ -56,6 +56,13 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             await NewTopics.CreateAsync(r, Controller(r), answer, kept!.Partitions).ConfigureAwait(false);
         }
 
+        if (isAll && others is not null)
+        {
+            // Apache Kafka ignores the prefix, so both answers have the attached topics.
+            answer.Topics.RemoveAll(topic => r.Attached.ByClusterName(topic.Name ?? "") is not null);
+            others.Message.Topics.RemoveAll(topic => topic.Partitions.Count == 0 || r.Attached.IsOther(topic.Name, topic.TopicId));
+        }
+
         answer.Topics.AddRange(others?.Message.Topics ?? []);
         r.Cluster.Learn(answer);
         if (isNone)
@@ -65,11 +72,11 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         if (isAll)
         {
-            r.Tenant.Filter.MetadataOfAll(answer);
+            r.Translation.Filter.MetadataOfAll(answer);
         }
         else
         {
-            r.Tenant.Filter.Metadata(answer);
+            r.Translation.Filter.Metadata(answer);
         }
 
         HideFilling(r, answer);
@@ -149,6 +156,14 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             Topics = federated, AllowAutoTopicCreation = false, IncludeTopicAuthorizedOperations = request.IncludeTopicAuthorizedOperations,
         };
     }
+
+    /// <summary>The request for the attached topics, which lack the tenant's prefix; null if there are none.</summary>
+    private static MetadataRequest? AskForAttached(GatewayRequest r, MetadataRequest all) => r.Attached.Served.Count == 0 ? null : new()
+    {
+        Topics = [.. r.Attached.Served.Select(static topic => new Topic { Name = topic.Alias })],
+        AllowAutoTopicCreation = false,
+        IncludeTopicAuthorizedOperations = all.IncludeTopicAuthorizedOperations,
+    };
 
     /// <summary>Sends a request of an old client in a newer version, so that the cluster creates no topics.</summary>
     private static ValueTask<UpstreamReply<MetadataResponse>?> AskWithoutCreationAsync(GatewayRequest r, MetadataRequest request, bool isAll)

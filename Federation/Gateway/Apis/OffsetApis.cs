@@ -4,6 +4,7 @@ using Federation.Core.Clients;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
+using Federation.Gateway.Grants;
 using Federation.Gateway.Upstream;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -84,8 +85,13 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
 
     protected override IEnumerable<Guid> TopicIds(OffsetFetchRequest request) => request.Groups.SelectMany(static group => group.Topics ?? []).Select(static topic => topic.TopicId);
 
-    protected override IEnumerable<Guid> AnsweredTopicIds(OffsetFetchResponse response) =>
-        response.Groups.SelectMany(static group => group.Topics).Select(static topic => topic.TopicId);
+    protected override async ValueTask CleanIdsAsync(
+        GatewayRequest r, UpstreamBroker? coordinator, OffsetFetchRequest part, OffsetFetchResponse response)
+    {
+        var unasked = response.Groups.SelectMany(static group => group.Topics).Select(static topic => topic.TopicId).Except(TopicIds(part));
+        var foreign = await StoredTopicIds.FindForeignAsync(r, coordinator, unasked).ConfigureAwait(false);
+        response.Groups.ForEach(group => group.Topics.RemoveAll(topic => foreign.Contains(topic.TopicId)));
+    }
 
     protected override bool IsElsewhere(OffsetFetchResponse response) =>
         CoordinatorTable.IsElsewhere(response.ErrorCode) || response.Groups.Exists(static group => CoordinatorTable.IsElsewhere(group.ErrorCode))
@@ -133,7 +139,7 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
         static string? Own(string? metadata) => metadata is null ? null : ImportedCommits.Read(metadata).Metadata;
         string NameOf(string? group) => r.Tenant.Names.ToTenant(group ?? ((OffsetFetchRequest)r.Message!).GroupId);
 
-        r.Tenant.Filter.Offsets(response);
+        r.Translation.Filter.Offsets(response);
         var hidesEpochs = r.Connection.Image is { } image
             && ClientEpochs.HidesCommitted(image, r.Tenant.Names.Tenant, r.Tenant.View.Region);
         if (hidesEpochs || BundleRoutes.Exist(r))

@@ -75,7 +75,8 @@ internal sealed class ShareFetchApi : GatewayApi<ShareFetchRequest, ShareFetchRe
             if (data.AcquiredRecords.Count > 0 && ShareSession.Denial(r, partition) == ErrorCode.None)
             {
                 (entry.ErrorCode, entry.ErrorMessage, entry.Records, entry.AcquiredRecords, session.Sources[partition]) = (0, null, data.Records, data.AcquiredRecords, nodeId);
-                r.Connection.Traffic.CountRead(r.Tenant.Names.Tenant.Name, topic: "", r.Tenant.TopicIds.ToCluster(topicId), data.PartitionIndex, data.Records.LengthBytes);
+                r.Connection.Traffic.CountRead(
+                    r.Connection.TenantName, topic: "", r.Translation.IdToCluster(topicId), data.PartitionIndex, data.Records.LengthBytes);
             }
             else if (data.ErrorCode != 0 && entry.AcquiredRecords.Count == 0)
             {

@@ -24,12 +24,32 @@ internal sealed class ShareGroupHeartbeatApi : CoordinatorApi<ShareGroupHeartbea
     protected override ShareGroupHeartbeatResponse Refused(GatewayRequest r, ShareGroupHeartbeatRequest request, ErrorCode error) =>
         new() { ErrorCode = (short)error, ErrorMessage = r.Access?.Refusal };
 
-    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, ShareGroupHeartbeatRequest request)
+    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ShareGroupHeartbeatRequest request)
     {
         r.Connection.NoteUse(UseKind.Commit, request.GroupId);
-        return WhyBundled(r, request.GroupId) is { } why
-            ? new(r.Write(new ShareGroupHeartbeatResponse { ErrorCode = (short)ErrorCode.InvalidRequest, ErrorMessage = why }))
-            : base.ServeAsync(r, request);
+        if (WhyBundled(r, request.GroupId) is { } why)
+        {
+            return r.Write(new ShareGroupHeartbeatResponse { ErrorCode = (short)ErrorCode.InvalidRequest, ErrorMessage = why });
+        }
+
+        if (r.Connection.Members.HasMissedTopic(r, request.GroupId, request.MemberId, request.MemberEpoch))
+        {
+            return r.Write(Refused(r, request, ErrorCode.FencedMemberEpoch));
+        }
+
+        request.SubscribedTopicNames ??=
+            await r.Connection.Members.RenewAsync(r, request.GroupId, request.MemberId, request.MemberEpoch).ConfigureAwait(false);
+        return await base.ServeAsync(r, request).ConfigureAwait(false);
+    }
+
+    protected override async ValueTask CompleteAsync(
+        GatewayRequest r, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response)
+    {
+        var (member, assigned) = ((request.GroupId, response.MemberId ?? request.MemberId), response.Assignment?.TopicPartitions);
+        var sent = response.ErrorCode == 0 ? request.SubscribedTopicNames : null;
+        var foreign = await r.Connection.Members.ConfirmAsync(r, member, sent, assigned?.Select(static topic => topic.TopicId))
+            .ConfigureAwait(false);
+        assigned?.RemoveAll(topic => foreign.Contains(topic.TopicId));
     }
 
     protected override void Change(GatewayRequest r, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response) =>

@@ -177,7 +177,8 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
     private string TopicOf(Guid id, NameUse use)
     {
         var (ids, names) = (connection.Tenant.TopicIds, connection.View.Names);
-        var clusterName = ids.NameOf(id) is { } known ? names.Prefix + known : connection.Homes.NameOf("", ids.ToCluster(id));
+        var clusterName = connection.Tenant.NameOf(id) is { } known ? names.Prefix + known
+            : connection.Homes.NameOf("", ids.ToCluster(id));
         if (!names.Owns(clusterName))
         {
             return Base64Url.EncodeToString(id.ToByteArray(bigEndian: true));

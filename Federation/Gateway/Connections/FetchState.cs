@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy;
 using Federation.Gateway.Apis;
 using Protocol.Transport;
 
@@ -20,6 +21,9 @@ internal sealed class FetchState(FrameMemory memory)
 
     /// <inheritdoc cref="Core.Fetching.ClientFetches.FailedTopics"/>
     public (string Name, Guid Id)[] FailedTopics { get; private set; } = [];
+
+    /// <summary>The attached topics with which the last fetch was translated.</summary>
+    public AttachedTopics Attached { get; private set; } = AttachedTopics.None;
 
     /// <summary>Whether the state of the last fetch could not be kept.</summary>
     public bool WasDropped { get; private set; }
@@ -48,7 +52,7 @@ internal sealed class FetchState(FrameMemory memory)
                 return false;
             }
 
-            (_kept, _keptBytes, FailedTopics) = (gather, bytes, gather.Fetches.FailedTopics());
+            (_kept, _keptBytes, FailedTopics, Attached) = (gather, bytes, gather.Fetches.FailedTopics(), gather.Attached);
             return true;
         }
     }

@@ -4,6 +4,7 @@ using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
 using Federation.Gateway.Apis;
+using Federation.Gateway.Grants;
 using Federation.Gateway.Pipeline;
 using Federation.Gateway.Quotas;
 using Federation.Gateway.Upstream;
@@ -29,9 +30,23 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>The tenant in the control ledger, as it was when the request first needed it; null when it is not there.</summary>
     public TenantAccount? Account => field ??= connection.Account;
 
-    /// <summary>The tenant's ACLs for this request and its answer; null when it has none.</summary>
-    public RequestAccess? Access { get; } = connection.Acls is { IsEmpty: false } acls
-        ? new(acls, connection.AclPrincipal, connection.Host, connection.Tenant.TopicIds.NameOf, connection.OtherNameOf) : null;
+    /// <summary>What the client may do in this request and see in its answer; null if nothing limits that.</summary>
+    public RequestAccess? Access { get; } = AccessOf(connection, (ApiKey)header.ApiKey);
+
+    /// <summary>The tenant's attached topics in the ledger, when the request arrived.</summary>
+    public AttachedTopics Granted { get; } = connection.Tenant.Attachments.Granted;
+
+    /// <summary>It has only the tenant's own topics, unless <see cref="Use"/> was called.</summary>
+    public Translation Translation { get; private set; } = connection.OwnTopics;
+
+    /// <summary>The names of <see cref="Translation"/>.</summary>
+    public TenantNames Names => Translation.View.Names;
+
+    /// <summary>The attached topics that this request may read.</summary>
+    public AttachedTopics Attached => Names.Attached;
+
+    /// <summary>Whether the sharing of a topic may have ended since the request arrived. Clients choose how long a fetch waits.</summary>
+    public bool HaveGrantsChanged => !Granted.IsEmpty && Granted != Tenant.Attachments.Granted;
 
     public Tenant Tenant => connection.Tenant;
 
@@ -180,6 +195,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
         return new(other, api, header, frame, body) { Closed = Closed, Counted = Counted, Throttle = Throttle };
     }
 
+    /// <summary>Lets the request's aliases mean these topics.</summary>
+    public void Use(AttachedTopics attached) => Translation = connection.With(attached.For(Key));
+
     /// <summary>Reads the request, which has the tenant's names. Its bytes are slices of the frame. Throws <see cref="WireFormatException"/>.</summary>
     public TRequest Read<TRequest>()
         where TRequest : IWireMessage<TRequest>, new()
@@ -189,5 +207,14 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
         request.Read(ref reader, Version);
         Message = request;
         return request;
+    }
+
+    private static RequestAccess? AccessOf(TenantConnection connection, ApiKey api)
+    {
+        // Fetches are most of a reader's requests, and only ACLs can refuse them.
+        var attached = api is ApiKey.Fetch or ApiKey.ShareFetch ? AttachedTopics.None : connection.Tenant.Attachments.Granted;
+        var acls = connection.Acls;
+        return acls.IsEmpty && attached.IsEmpty ? null
+            : new(acls, connection.AclPrincipal, connection.Host, connection.Tenant.NameOf, connection.OtherNameOf) { Attached = attached };
     }
 }

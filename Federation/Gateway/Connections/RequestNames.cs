@@ -17,7 +17,9 @@ internal static class RequestNames
     public static void ToCluster(this GatewayRequest r, IWireMessage request, int nodeId = ToClusterVisitor.NoBroker, string? protocolType = null)
     {
         MovedEpochs.ToCluster(r.Arrival, request);
-        request.Visit(new ToClusterVisitor(r.Connection.View, r.Key, nodeId, r.Tenant.TopicIds.ToCluster, protocolType, r.UnknownBrokers, r.Brokers, r.Cluster.Routes), r.Version);
+        var visitor = new ToClusterVisitor(
+            r.Translation.View, r.Key, nodeId, r.Translation.IdToCluster, protocolType, r.UnknownBrokers, r.Brokers, r.Cluster.Routes);
+        request.Visit(visitor, r.Version);
     }
 
     /// <summary>Translates the cluster's answer to the tenant's names and ids. Resources of other tenants must have been removed before.</summary>
@@ -26,7 +28,8 @@ internal static class RequestNames
     public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null)
     {
         MovedEpochs.ToTenant(r.Arrival, answer);
-        var visitor = new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant, protocolType, said, r.UnknownBrokers)
+        AttachedAnswers.Clean(r.Names, answer);
+        var visitor = new ToTenantVisitor(r.Translation.View, r.Translation.IdToTenant, protocolType, said, r.UnknownBrokers)
         {
             KeepsBrokerIds = answer is ProduceResponse or FetchResponse or MetadataResponse or DescribeTopicPartitionsResponse,
         };
@@ -49,9 +52,17 @@ internal static class RequestNames
     }
 
     /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The id is zero if the request has the name itself.</summary>
-    public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.TopicIds.NameOf(id) is not null;
+    public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.NameOf(id) is not null;
 
     /// <summary>Why the cluster must not create a topic, by the tenant's name: the federation has it. Null if the cluster may.</summary>
-    public static string? WhyTaken(this GatewayRequest r, string? name) =>
-        name is not null && r.Connection.Image is { } image ? RemoteHomes.WhyTaken(image, r.Tenant.View.Region, r.Tenant.Names.Tenant, name) : null;
+    public static string? WhyTaken(this GatewayRequest r, string? name)
+    {
+        if (name is null || r.Connection.Image is not { } image)
+        {
+            return null;
+        }
+
+        return r.Granted.ByAlias(name) is not null ? $"Topic '{name}' already exists."
+            : RemoteHomes.WhyTaken(image, r.Tenant.View.Region, r.Tenant.Names.Tenant, name);
+    }
 }

@@ -49,7 +49,8 @@ internal static class RequestRoutes
 
     /// <summary>Whether the gateway knows the leaders of a topic, found by the tenant's id or, if that is empty, by the tenant's name. With one broker, it needs none.</summary>
     public static bool KnowsLeaders(this GatewayRequest r, string name, Guid id) => r.Cluster.Routes is var routes
-        && (routes.IsSingle || (id == Guid.Empty ? routes.Knows(r.Connection.View.Names.TopicToCluster(name), id) : routes.Knows("", r.Tenant.TopicIds.ToCluster(id))));
+        && (routes.IsSingle
+            || (id == Guid.Empty ? routes.Knows(r.Names.TopicToCluster(name), id) : routes.Knows("", r.Translation.IdToCluster(id))));
 
     /// <summary>Asks a broker for the names and leaders of topics. Topics that have an id are looked up by id, other topics by name.</summary>
     public static async ValueTask LookUpTopicsAsync(this GatewayRequest r, List<(string Name, Guid Id)> topics)
@@ -61,8 +62,8 @@ internal static class RequestRoutes
 
         var asked = topics.Select(topic => new MetadataRequest.MetadataRequestTopic
         {
-            Name = topic.Id == Guid.Empty ? r.Connection.View.Names.TopicToCluster(topic.Name) : null,
-            TopicId = r.Tenant.TopicIds.ToCluster(topic.Id),
+            Name = topic.Id == Guid.Empty ? r.Names.TopicToCluster(topic.Name) : null,
+            TopicId = r.Translation.IdToCluster(topic.Id),
         });
         try
         {
@@ -72,8 +73,9 @@ internal static class RequestRoutes
                 if (reply is not null)
                 {
                     r.Cluster.Learn(reply.Message);
-                    r.Tenant.Filter.Metadata(reply.Message);
-                    reply.Message.Visit(new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant), MetadataVersion);
+                    r.Translation.Filter.Metadata(reply.Message);
+                    AttachedAnswers.Clean(r.Names, reply.Message);
+                    reply.Message.Visit(new ToTenantVisitor(r.Translation.View, r.Translation.IdToTenant), MetadataVersion);
                     r.Tenant.TopicIds.Learn(reply.Message);
                 }
             }
@@ -120,7 +122,7 @@ internal static class RequestRoutes
     /// <summary>Notes that the gateway itself refuses a record batch, so that later ones do not overtake it. The topic has the tenant's name or id.</summary>
     public static void NoteRefused(this GatewayRequest r, ProduceRequest.TopicProduceData topic, ProduceRequest.TopicProduceData.PartitionProduceData partition, ErrorCode error)
     {
-        var (name, id) = (r.Connection.View.Names.TopicToCluster(topic.Name), r.Tenant.TopicIds.ToCluster(topic.TopicId));
+        var (name, id) = (r.Names.TopicToCluster(topic.Name), r.Translation.IdToCluster(topic.TopicId));
         lock (r.Connection.Writes)
         {
             r.Connection.Writes.Refuse(r.Written!, name, id, partition, error);

@@ -6,6 +6,7 @@ using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
 using Federation.Gateway.Apis;
 using Federation.Gateway.Applications;
+using Federation.Gateway.Grants;
 using Federation.Gateway.Pipeline;
 using Federation.Gateway.Quotas;
 using Federation.Gateway.Steering;
@@ -52,6 +53,7 @@ internal sealed class TenantConnection(
     private volatile FederationImage _placements = services.Clusters.Placements;
     private UpstreamBroker? _anyBroker;
     private AccessLog? _access;
+    private volatile Translation? _withAttached;
     private bool _isClosed;
 
     /// <summary>The connection's limits; null if it has none.</summary>
@@ -89,6 +91,13 @@ internal sealed class TenantConnection(
 
     /// <summary>The tenant's virtual cluster, with topic names as this client uses them.</summary>
     public TenantView View { get; } = tenant.View with { Names = tenant.Names.ForConnection() };
+
+    /// <summary>Translates only the tenant's own topics.</summary>
+    public Translation OwnTopics => field ??= new(View, tenant.TopicIds, AttachedTopics.None);
+
+    /// <summary>Translates attached topics too.</summary>
+    public Translation With(AttachedTopics attached) =>
+        _withAttached is { } last && last.View.Names.Attached == attached ? last : _withAttached = new(View, tenant.TopicIds, attached);
 
     /// <summary>See <see cref="GatewayServices.OtherNameOf"/>.</summary>
     public string? OtherNameOf(string topic) => services.OtherNameOf(tenant.Names.Tenant, tenant.View.Region, topic);
@@ -163,6 +172,9 @@ internal sealed class TenantConnection(
 
     /// <summary>The subscriptions of the client's members that use the consumer protocol.</summary>
     public PatternSubscriptions Patterns => field ??= new();
+
+    /// <inheritdoc cref="MemberTopics"/>
+    public MemberTopics Members => field ??= new();
 
     /// <summary>The last producer id that was found to belong to its transactional id (<see cref="TxnOffsetCommitApi"/>).</summary>
     public (string? TransactionalId, long ProducerId) CheckedProducer { get; set; }

@@ -12,7 +12,8 @@ internal sealed class LookUpStep(IRequestStep next) : IRequestStep
     public ValueTask<Answer> RunAsync(GatewayRequest r)
     {
         r.Api.Decode(r);
-        var isReady = r.Connection.LookUps.IsIdle && r.Api.Knows(r) && !MoveStep.IsHeld(r) && !NewTransactions.MayWait(r);
+        var isReady = r.Connection.LookUps.IsIdle && r.Tenant.Attachments.TryApply(r)
+            && r.Api.Knows(r) && !MoveStep.IsHeld(r) && !NewTransactions.MayWait(r);
         return isReady ? next.RunAsync(r) : WaitAsync(r);
     }
 
@@ -25,6 +26,7 @@ internal sealed class LookUpStep(IRequestStep next) : IRequestStep
         async ValueTask PrepareAsync()
         {
             mayPass = await NewTransactions.WaitAsync(r).ConfigureAwait(false);
+            await (r.Tenant.Attachments.TryApply(r) ? default : r.Tenant.Attachments.CheckAsync(r)).ConfigureAwait(false);
             await (r.Api.Knows(r) ? default : r.Api.LookUpAsync(r)).ConfigureAwait(false);
             await MoveStep.WhileHeldAsync(r).ConfigureAwait(false);
         }

@@ -33,7 +33,7 @@ internal sealed class ShareGather(GatewayRequest r, ShareSession session, ShareF
     {
         var clock = r.Connection.Clock;
         var end = clock.Monotonic + TimeSpan.FromMilliseconds(Math.Max(0, request.MaxWaitMs));
-        for (var isFirst = true; !r.Closed.IsCancellationRequested; isFirst = false)
+        for (var isFirst = true; !r.Closed.IsCancellationRequested && !r.HaveGrantsChanged; isFirst = false)
         {
             // Lanes that end after this are waited for below, so no answer is missed.
             var busy = session.Lanes.Select(static lane => lane.Work).Where(static work => !work.IsCompleted).ToList();

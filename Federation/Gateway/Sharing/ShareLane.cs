@@ -17,6 +17,7 @@ internal sealed class ShareLane(int nodeId, string group, string member, Fetched
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
     private HashSet<SharedPartition> _partitions = [];
+    private AttachedTopics _attached = AttachedTopics.None;
     private int _epoch;
 
     public int NodeId => nodeId;
@@ -86,12 +87,15 @@ internal sealed class ShareLane(int nodeId, string group, string member, Fetched
 
     private Task<UpstreamReply<ShareFetchResponse>?> SendFetchAsync(GatewayRequest r, ShareFetchRequest request, HashSet<SharedPartition> partitions)
     {
+        // The broker's session must not keep a topic that is no longer shared.
+        (_epoch, _attached) = (_attached == r.Attached ? _epoch : 0, r.Attached);
         var known = _epoch == 0 ? [] : _partitions;
         (request.GroupId, request.MemberId, request.ShareSessionEpoch, request.TenantPrefix, _partitions) = (group, member, _epoch, r.Tenant.Names.Prefix, partitions);
         request.HoldsDeadLetters = r.Connection.Quota?.MayStore(r.Header.ClientId) == false;
-        request.Topics = [.. partitions.Except(known).GroupBy(static p => p.TopicId).Select(static topic => new ShareFetchRequest.FetchTopic
+        request.Topics = [.. partitions.Except(known).GroupBy(static p => p.TopicId).Select(topic => new ShareFetchRequest.FetchTopic
         {
             TopicId = topic.Key,
+            Alias = r.Attached.ByClusterId(r.Translation.IdToCluster(topic.Key))?.Alias ?? "",
             Partitions = [.. topic.Select(static p => new ShareFetchRequest.FetchPartition { PartitionIndex = p.Index })],
         })];
         request.ForgottenTopicsData = [.. known.Except(partitions).GroupBy(static p => p.TopicId, static p => p.Index)

@@ -64,7 +64,8 @@ internal sealed class ShareSession((string Group, string Member) key, TenantConn
 
     /// <summary>The partition's leader. If that is unknown, any broker, which then answers with the error; -1 without one.</summary>
     public static int LeaderOf(GatewayRequest r, SharedPartition partition) =>
-        r.Cluster.Routes.TryLeader(r.Tenant.TopicIds.ToCluster(partition.TopicId), partition.Index, out var node) ? node : r.Connection.AnyBroker()?.NodeId ?? -1;
+        r.Cluster.Routes.TryLeader(r.Translation.IdToCluster(partition.TopicId), partition.Index, out var node)
+            ? node : r.Connection.AnyBroker()?.NodeId ?? -1;
 
     /// <summary>Looks up the topics whose leaders the gateway does not know, or whose names its ACLs need.</summary>
     public static ValueTask LookUpAsync(GatewayRequest r, IEnumerable<SharedPartition> partitions) => r.LookUpTopicsAsync(
@@ -78,7 +79,7 @@ internal sealed class ShareSession((string Group, string Member) key, TenantConn
     {
         if (!r.Cluster.Routes.IsSingle)
         {
-            r.Cluster.Forget("", r.Tenant.TopicIds.ToCluster(topicId));
+            r.Cluster.Forget("", r.Translation.IdToCluster(topicId));
         }
     }
 }

@@ -127,7 +127,8 @@ internal sealed class PatternSubscriptions
         }
 
         // A topic that is both named and matched needs no name: whenever it exists, it matches.
-        string[] sent = [.. stored.SubscribedTopicNames.Select(r.Connection.View.Names.TopicToTenant).Order(StringComparer.Ordinal)];
+        string[] sent =
+            [.. stored.SubscribedTopicNames.Where(r.Names.CanTranslate).Select(r.Names.TopicToTenant).Order(StringComparer.Ordinal)];
         var (subscription, _) = await ParseAsync(r, Subscription.None, StoredPattern.Read(stored.SubscribedTopicRegex)).ConfigureAwait(false);
         return subscription with { Names = [.. sent.Where(name => subscription.Pattern?.Matches(name) != true)], Sent = sent };
     }

@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -19,7 +20,7 @@ internal sealed class TenantTopics
     /// <param name="since">The list is not older than this.</param>
     public async ValueTask<IReadOnlyList<string>?> ListAsync(GatewayRequest r, Instant since)
     {
-        if (_listed is { } known && known.At >= since)
+        if (_listed is { } known && known.At >= since && known.Attached == r.Attached)
         {
             return known.Names;
         }
@@ -29,7 +30,7 @@ internal sealed class TenantTopics
         try
         {
             var (earlier, now) = (_listed, r.Connection.Clock.Monotonic);
-            if (earlier?.At >= since)
+            if (earlier?.At >= since && earlier.Attached == r.Attached)
             {
                 return earlier.Names;
             }
@@ -42,8 +43,9 @@ internal sealed class TenantTopics
             }
 
             r.Tenant.Filter.MetadataOfAll(reply.Message);
-            string[] names = [.. reply.Message.Topics.Select(topic => r.Tenant.Names.ToTenant(topic.Name!)).Order(StringComparer.Ordinal)];
-            return (_listed = new(earlier is not null && earlier.Names.SequenceEqual(names) ? earlier.Names : names, now)).Names;
+            var own = reply.Message.Topics.Select(topic => r.Names.ToTenant(topic.Name!)).Where(name => r.Attached.ByAlias(name) is null);
+            string[] names = [.. own.Concat(r.Attached.Served.Select(static topic => topic.Alias)).Order(StringComparer.Ordinal)];
+            return (_listed = new(earlier?.Names.SequenceEqual(names) == true ? earlier.Names : names, now, r.Attached)).Names;
         }
         finally
         {
@@ -51,5 +53,5 @@ internal sealed class TenantTopics
         }
     }
 
-    private sealed record Listed(string[] Names, Instant At);
+    private sealed record Listed(string[] Names, Instant At, AttachedTopics Attached);
 }

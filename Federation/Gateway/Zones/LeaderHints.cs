@@ -65,7 +65,7 @@ internal static class LeaderHints
 
         // The id of another region's broker means nothing here.
         var stays = r.ForwardedTo is not null || (r.ClientZone is { } zone && zone == r.Connection.Zone.Own);
-        var name = id == Guid.Empty ? topic : r.Tenant.TopicIds.NameOf(id);
+        var name = id == Guid.Empty ? topic : r.Tenant.NameOf(id);
         var gateway = stays ? r.Tenant.Own : r.Gateways.LeaderOf(name ?? "", partition, new(leader, []));
         (named ??= []).Add(gateway);
         return gateway.NodeId;

@@ -50,12 +50,12 @@ internal static class ZoneReads
     private static Func<PartitionKey, int?> NearerGateway(GatewayRequest r, string rack) => key =>
     {
         var routes = r.Cluster.Routes;
-        if ((key.TopicId == Guid.Empty ? key.Topic : routes.NameOf(key.TopicId)) is not { } name || !r.Tenant.Names.Shows(name))
+        if ((key.TopicId == Guid.Empty ? key.Topic : routes.NameOf(key.TopicId)) is not { } name || !r.Names.Shows(name))
         {
             return null;
         }
 
         var route = routes.Find(key.Topic, key.TopicId, key.Index);
-        return r.Gateways.ReaderOf(r.Connection.View.Names.TopicToTenant(name), key.Index, route, rack)?.NodeId;
+        return r.Gateways.ReaderOf(r.Names.TopicToTenant(name), key.Index, route, rack)?.NodeId;
     };
 }

@@ -1,4 +1,5 @@
 using Federation.Bridge;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Gateway;
 using Federation.Standalone.Regions;
@@ -37,7 +38,7 @@ internal sealed class BridgePart : IRegionPart
             IsRevoked = pass => pass.IsRevoked(context.Ledger.Image),
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
-            IsMirror = (tenant, topic) => gateway.Options.HomeOfCopy(QualifiedName.Of(tenant, ActiveActiveTopic.NameIn(context.Region, context.Ledger.Image, new(tenant), topic) ?? topic)) is not null,
+            IsMirror = IsMirror,
             IsActiveActive = (tenant, topic) =>
                 context.Ledger.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, topic)) is { Regions.Length: > 1 },
             Examine = context.Federation.Control.Doctor.ExamineAsync,
@@ -46,6 +47,18 @@ internal sealed class BridgePart : IRegionPart
             Logger = logger,
         };
         return new(await BridgeNode.StartAsync(options, cancel).ConfigureAwait(false));
+
+        bool IsMirror(string tenant, string topic)
+        {
+            var image = context.Ledger.Image;
+            if (image.AttachedAs(tenant, topic) is { } grant)
+            {
+                return image.NeedsCopy(grant, context.Region) || gateway.Options.HomeOfCopy(grant.ClusterName) is not null;
+            }
+
+            var name = ActiveActiveTopic.NameIn(context.Region, image, new(tenant), topic) ?? topic;
+            return gateway.Options.HomeOfCopy(QualifiedName.Of(tenant, name)) is not null;
+        }
 
         // Another CA, such as that of the operators, may sign any name.
         bool TrustsTenants(ListenerOptions? own) => own?.Certificate?.ClientAuthority is { } authority

@@ -58,6 +58,10 @@ public sealed partial class ShareFetchRequest
 
         [Field("0+")]
         public List<FetchPartition> Partitions { get; set; } = [];
+
+        /// <summary>Set by a gateway for another tenant's topic: the reader's name for it, for the headers of dead letters.</summary>
+        [Field("1+", Tag = FieldAttribute.FirstOwnTag, Tagged = "1+", Meaning = Meaning.Opaque)]
+        public string Alias { get; set; } = "";
     }
 
     [KafkaStruct]

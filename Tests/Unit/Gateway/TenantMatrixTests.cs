@@ -16,7 +16,7 @@ namespace Tests.Unit.Gateway;
 /// reserves for itself, and a malformed one. A table says what the cluster behind the gateway may see of each, and if it may see nothing, what the tenant gets. The
 /// test fails if the table lacks a field, so a new API or version needs a decision before it is served.
 /// </summary>
-public class TenantMatrixTests
+public partial class TenantMatrixTests
 {
     // Kafka's numbers for the keys of FindCoordinator.
     private const sbyte GroupKey = 0;
@@ -199,14 +199,7 @@ public class TenantMatrixTests
     [Fact]
     public async Task The_cluster_sees_and_the_tenant_gets_for_each_identifier_what_the_table_says()
     {
-        await using var broker = new FakeBroker();
-        broker.Answer = received => new(received.Message switch
-        {
-            MetadataRequest => broker.DefaultMetadata(),
-            DescribeTransactionsRequest { TransactionalIds: [var id] } =>
-                new DescribeTransactionsResponse { TransactionStates = [new() { TransactionalId = id, ProducerId = OwnProducers.ToTenant(7) }] },
-            _ => WireTypes.NewResponse(received.Key),
-        });
+        await using var broker = NewBroker();
         await using var door = await Door.OpenAsync(broker, brokers: 1);
         var ledger = new LedgerRequests(Names[Whose.Own], Names[Whose.Foreign]);
         await using var doorWithLedger = await ledger.OpenAsync(broker);
@@ -241,6 +234,21 @@ public class TenantMatrixTests
         TestContext.Current.TestOutputHelper?.WriteLine($"{cells} cells, of which {closed} are for APIs and versions that are not served");
         Assert.True(wrong.Count == 0, string.Join('\n', wrong.Take(40)));
         Assert.True(cells > 1000, $"only {cells} cells");
+    }
+
+    private static FakeBroker NewBroker()
+    {
+        var broker = new FakeBroker();
+        broker.Answer = received => new(received.Message switch
+        {
+            MetadataRequest => broker.DefaultMetadata(),
+            DescribeTransactionsRequest { TransactionalIds: [var id] } => new DescribeTransactionsResponse
+            {
+                TransactionStates = [new() { TransactionalId = id, ProducerId = OwnProducers.ToTenant(7) }],
+            },
+            _ => WireTypes.NewResponse(received.Key),
+        });
+        return broker;
     }
 
     /// <summary>The cluster sees nothing, and the tenant gets this.</summary>

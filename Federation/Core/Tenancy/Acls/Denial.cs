@@ -7,8 +7,15 @@ namespace Federation.Core.Tenancy.Acls;
 /// <param name="Name">The resource's name; empty if the client must not learn it.</param>
 internal readonly record struct Denial(string Principal, AclOperation Operation, AclResource Resource, string Name)
 {
-    /// <summary>Which ACL is missing, and how to add it; null for an unknown topic.</summary>
-    public string? Why => Operation == AclOperation.Unknown ? null
+    /// <summary>The resource is another tenant's topic, so no ACL would help.</summary>
+    public bool IsShared { get; init; }
+
+    /// <summary>The reason for the client; null for an unknown topic.</summary>
+    public string? Why => IsShared
+        ? $"{(Name.Length > 0 ? $"Topic '{Name}'" : "The topic")} is shared by another tenant, and can only be read."
+        : MissingAcl;
+
+    private string? MissingAcl => Operation == AclOperation.Unknown ? null
         : $"{Principal} needs an ACL that allows {Operation} on {Resource}{(Name.Length is > 0 and <= Limits.MaxTopicNameChars ? $" '{Name}'" : "")}, and none that denies it: "
             + "`kafka-acls.sh --add` or `fed acl add` adds one.";
 }

@@ -35,7 +35,10 @@ public sealed partial class RequestAccess
             request.Topics,
             topic => topic.Name is { } name ? Topic(AclOperation.Describe, name) : ErrorCode.None,
             (response, topic, error) => response.Topics.Add(new() { Name = topic.Name, TopicId = topic.TopicId, ErrorCode = error }));
-        request.AllowAutoTopicCreation &= request.Topics?.TrueForAll(topic => topic.Name is not { } name || MayCreate(name)) ?? true;
+
+        // The gateway asks for shared topics separately, without creating them.
+        request.AllowAutoTopicCreation &=
+            request.Topics?.TrueForAll(topic => topic.Name is not { } name || IsShared(name) || MayCreate(name)) ?? true;
         return ErrorCode.None;
     }
 
@@ -46,7 +49,7 @@ public sealed partial class RequestAccess
     {
         Take<CreateTopicsRequest.CreatableTopic, CreateTopicsResponse>(
             request.Topics,
-            topic => MayCreate(topic.Name) ? ErrorCode.None : Topic(AclOperation.Create, topic.Name),
+            topic => MayCreate(topic.Name) && !IsShared(topic.Name) ? ErrorCode.None : Topic(AclOperation.Create, topic.Name),
             (response, topic, error, denied) => response.Topics.Add(new() { Name = topic.Name, ErrorCode = error, ErrorMessage = denied.Why }));
         return ErrorCode.None;
     }

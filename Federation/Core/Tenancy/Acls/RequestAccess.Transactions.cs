@@ -55,11 +55,22 @@ public sealed partial class RequestAccess
         return ErrorCode.None;
     }
 
+    private ErrorCode Take(WriteTxnMarkersRequest request)
+    {
+        if (request.Markers.SelectMany(static marker => marker.Topics).FirstOrDefault(topic => IsShared(topic.Name)) is { } shared)
+        {
+            return Topic(AclOperation.Write, shared.Name);
+        }
+
+        return May(AclOperation.ClusterAction, AclResource.Cluster, Acl.ClusterName) ? ErrorCode.None : Cluster(AclOperation.Alter);
+    }
+
+    /// <summary>The producers of a shared topic are those of its owner.</summary>
     private ErrorCode Take(DescribeProducersRequest request)
     {
         Take<DescribeProducersRequest.TopicRequest, DescribeProducersResponse>(
             request.Topics,
-            topic => Topic(AclOperation.Read, topic.Name),
+            topic => Topic(IsShared(topic.Name) ? AclOperation.Write : AclOperation.Read, topic.Name),
             (response, topic, error, denied) => response.Topics.Add(new()
             {
                 Name = topic.Name,

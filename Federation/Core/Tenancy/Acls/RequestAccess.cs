@@ -32,9 +32,12 @@ public sealed partial class RequestAccess(
     /// <summary>Whether everything in the request was forbidden, so that there is nothing to forward to a broker.</summary>
     public bool IsNothingLeft => _refused.Count > 0 && _left == 0;
 
+    /// <summary>The tenant's attached topics. Whatever the ACLs say, clients may only read and describe them.</summary>
+    internal AttachedTopics Attached { get; init; } = AttachedTopics.None;
+
     /// <summary>Whether the client may do something with a resource of its tenant.</summary>
-    public bool May(AclOperation operation, AclResource resource, string name) =>
-        acls.Allows(principal, host, operation, resource, name, resource == AclResource.Topic ? otherTopicName?.Invoke(name) : null);
+    public bool May(AclOperation operation, AclResource resource, string name) => !IsOnlyForOwner(operation, resource, name)
+        && acls.Allows(principal, host, operation, resource, name, resource == AclResource.Topic ? otherTopicName?.Invoke(name) : null);
 
     /// <summary>
     /// Removes forbidden items from the request. Returns None if the rest can be forwarded, otherwise the error with which to answer the whole request.
@@ -91,7 +94,7 @@ public sealed partial class RequestAccess(
         EndTxnRequest end => Transaction(end.TransactionalId),
         DescribeTransactionsRequest transactions => Take(transactions),
         DescribeProducersRequest producers => Take(producers),
-        WriteTxnMarkersRequest => May(AclOperation.ClusterAction, AclResource.Cluster, Acl.ClusterName) ? ErrorCode.None : Cluster(AclOperation.Alter),
+        WriteTxnMarkersRequest markers => Take(markers),
 
         // The responses are filtered instead, because they may contain topics or groups that the request does not name.
         FetchRequest or ListGroupsRequest or ListTransactionsRequest => ErrorCode.None,
@@ -119,6 +122,11 @@ public sealed partial class RequestAccess(
 
         _refused.Clear();
     }
+
+    private bool IsShared(string topic) => Attached.ByAlias(topic) is not null;
+
+    private bool IsOnlyForOwner(AclOperation operation, AclResource resource, string name) => resource == AclResource.Topic
+        && operation is not (AclOperation.Read or AclOperation.Describe or AclOperation.DescribeConfigs) && IsShared(name);
 
     private ErrorCode Cluster(AclOperation operation) => Demand(operation, AclResource.Cluster, Acl.ClusterName, ErrorCode.ClusterAuthorizationFailed);
 
@@ -148,7 +156,7 @@ public sealed partial class RequestAccess(
             return ErrorCode.None;
         }
 
-        _denied = new(principal, operation, resource, isNamed ? name : "");
+        _denied = new(principal, operation, resource, isNamed ? name : "") { IsShared = IsOnlyForOwner(operation, resource, name) };
         return error;
     }
 

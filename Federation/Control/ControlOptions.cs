@@ -25,5 +25,11 @@ public sealed record ControlOptions
     /// <summary>The file in which this process remembers the topics without a mirror; null to keep them only in memory.</summary>
     public string? InventoryFile { get; init; }
 
+    /// <summary>The federation's secret, with which control nodes read at the schema registries.</summary>
+    internal ReadOnlyMemory<byte> Secret { get; init; }
+
+    /// <summary>Sets up TLS for connections to them; null for connections without it.</summary>
+    internal Action<SocketsHttpHandler>? SecureConnections { get; init; }
+
     public required Clock Clock { get; init; }
 }

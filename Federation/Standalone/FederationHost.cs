@@ -170,6 +170,7 @@ public sealed class FederationHost : IAsyncDisposable
                 {
                     Regions = () => addresses.Regions, PeerOf = peers.Find, Usage = usage, Clock = clock,
                     InventoryFile = Path.Combine(_options.DataFolder, "unmirrored_topics.json"),
+                    Secret = ledger.Secret, SecureConnections = tls is null ? null : tls.Connect,
                 },
                 ledger.Ledger),
             Usage = usage,

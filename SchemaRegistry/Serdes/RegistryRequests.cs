@@ -17,11 +17,12 @@ internal sealed class RegistryRequests(RegistryCall call)
     public Task<RegistryAnswer> ByIdAsync(int id, string? subject, CancellationToken cancel) => GetAsync($"schemas/ids/{id}{Query(subject)}", cancel);
 
     /// <summary>The schema with its id, and with its context as the subject. It is the same schema in all its contexts.</summary>
-    public async Task<RegistryAnswer> ByGuidAsync(Guid guid, CancellationToken cancel)
+    /// <param name="subject">Leads to the owner's schemas if the topic is shared.</param>
+    public async Task<RegistryAnswer> ByGuidAsync(Guid guid, string? subject, CancellationToken cancel)
     {
-        var schema = await GetAsync($"schemas/guids/{guid}", cancel).ConfigureAwait(false);
-        var ids = await SendAsync(HttpMethod.Get, $"schemas/guids/{guid}/ids", null, RegistryAnswerJson.Default.RegistryAnswerArray, cancel)
-            .ConfigureAwait(false);
+        var schema = await GetAsync($"schemas/guids/{guid}{Query(subject)}", cancel).ConfigureAwait(false);
+        var path = $"schemas/guids/{guid}/ids{Query(subject)}";
+        var ids = await SendAsync(HttpMethod.Get, path, null, RegistryAnswerJson.Default.RegistryAnswerArray, cancel).ConfigureAwait(false);
         return ids is [{ } first, ..]
             ? schema with { Id = first.Id, Subject = first.Context is null or "." ? null : $":{first.Context}:" }
             : throw new SchemaLookupException(SchemaLookupFailure.NotFound, $"schema {guid} has no id");

@@ -119,7 +119,7 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
         {
             (Kind.ByVersion, _) => _registry.ByVersionAsync(subject!, number, cancel),
             (_, { } given) => _registry.ByIdAsync(given, subject, cancel),
-            _ => _registry.ByGuidAsync(guid, cancel),
+            _ => _registry.ByGuidAsync(guid, subject, cancel),
         }).ConfigureAwait(false);
         var (id, own) = kind == Kind.ByVersion ? (IdOf(answer), answer.Version) : (number ?? IdOf(answer), null);
         var type = SchemaTypes.TryParse(answer.SchemaType, out var known) ? known : throw SchemaLookupException.Invalid($"its type {answer.SchemaType} is unknown");

@@ -14,6 +14,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Core.Subjects;
+using SchemaRegistry.Service.Grants;
 using SchemaRegistry.Service.Http;
 using SchemaRegistry.Service.Importing;
 using SchemaRegistry.Service.Linking;
@@ -93,6 +94,9 @@ public sealed record RegistryOptions
 
     /// <summary>The registry that a tenant had before its import; null if there is none. From any thread; must not throw.</summary>
     internal Func<string, OldRegistry?> OldRegistryOf { get; init; } = static _ => null;
+
+    /// <summary>Finds a shared topic by its reader and its alias; null if there is none. From any thread; must not throw.</summary>
+    internal Func<string, string, SharedTopic?> SharedTopicOf { get; init; } = static (_, _) => null;
 
     public Clock Clock { get; init; } = Clock.System;
 
@@ -174,6 +178,7 @@ public sealed class RegistryNode : IAsyncDisposable
         {
             OldRegistryOf = options.OldRegistryOf,
             HomeOf = options.HomeOf,
+            SharedTopicOf = options.SharedTopicOf,
         };
         var isOpen = options.Directory.IsOpen;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

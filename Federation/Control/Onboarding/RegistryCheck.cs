@@ -20,10 +20,7 @@ internal static class RegistryCheck
     public static async Task<OnboardedRegistryResource[]> RunAsync(
         IssuedCredential credential, IEnumerable<RegionAddresses> regions, Action<SocketsHttpHandler>? secure, TimeSpan patience, CancellationToken cancel)
     {
-        // A proxy in the environment is for other servers. It may not reach the regions, and would get the tenant's password.
-        using var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false };
-        secure?.Invoke(handler);
-        using var http = new HttpClient(handler);
+        using var http = NewClient(secure);
         http.DefaultRequestHeaders.Authorization = HeaderOf(credential);
         return await Task.WhenAll(regions
             .Where(region => region.Registry is not null && credential.Bootstrap.ContainsKey(region.Region.Name))
@@ -33,16 +30,27 @@ internal static class RegistryCheck
     /// <summary>The URL for a tenant's clients in a region that has a registry.</summary>
     public static string UrlOf(RegionAddresses region, string tenant) => $"{AddressOf(region).AbsoluteUri.TrimEnd('/')}/tenants/{tenant}";
 
+    /// <summary>The same for control nodes. They send a credential to another region, so it is encrypted if possible.</summary>
+    public static string InsideUrlOf(RegionAddresses region, string tenant)
+    {
+        var inside = region.HttpInside is { } other ? new Uri(other, "/registry") : AddressOf(region);
+        return $"{(region.Schemas ?? inside).AbsoluteUri.TrimEnd('/')}/tenants/{tenant}";
+    }
+
+    /// <summary>A proxy in the environment is for other servers. It may not reach the regions, and would get the credential.</summary>
+    public static HttpClient NewClient(Action<SocketsHttpHandler>? secure)
+    {
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false };
+        secure?.Invoke(handler);
+        return new(handler);
+    }
+
     // Behind the region's HTTP address, another region's registry answers while this region's is unhealthy.
     private static Uri AddressOf(RegionAddresses region) => region.Http is { } address ? new(address, "/registry") : region.Registry!;
 
     private static async Task<OnboardedRegistryResource> CheckAsync(HttpClient http, RegionAddresses region, string tenant, TimeSpan patience, CancellationToken cancel)
     {
-        var (registry, url) = (AddressOf(region), UrlOf(region, tenant));
-
-        // Clients use the region's HTTP address. This check sends their password to another region, so it is encrypted if possible.
-        var inside = region.HttpInside is { } other ? new Uri(other, "/registry") : registry;
-        var subjects = $"{(region.Schemas ?? inside).AbsoluteUri.TrimEnd('/')}/tenants/{tenant}/subjects";
+        var (url, subjects) = (UrlOf(region, tenant), $"{InsideUrlOf(region, tenant)}/subjects");
         using var late = new CancellationTokenSource(patience);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         var problem = $"no answer within {patience.TotalSeconds:0} s";

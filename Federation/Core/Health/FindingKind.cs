@@ -225,6 +225,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "retention-above-policy", Severity.Warning, "Lower retention.ms, and set cleanup.policy=compact,delete for a compacted topic.");
     public static readonly FindingKind DataOutsideRegions = new(
         "data-outside-regions", Severity.Warning, "Move the home to one of the tenant's data regions, and remove the mirror.");
+
+    /// <summary>A schema id names one schema in a shared topic, and another one in its reader's registry.</summary>
+    public static readonly FindingKind SharedIdsCollide = new(
+        "shared-ids-collide", Severity.Notice, "Give the topic's consumers a registry client of their own, with the topic's context.");
     public static readonly FindingKind PolicyMirrorMissing = new(
         "policy-mirror-missing",
         Severity.Warning,

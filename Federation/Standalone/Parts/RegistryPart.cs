@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Federation.Control.Topics;
+using Federation.Core.Grants;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
@@ -24,6 +25,7 @@ internal sealed class RegistryPart : IRegionPart
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
     private readonly RegionContext _context;
     private readonly SchemaLogs _logs;
+    private readonly SharedSchemas _shared;
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly CancellationTokenSource _stop = new();
     private readonly HashSet<string> _present = [];
@@ -41,6 +43,7 @@ internal sealed class RegistryPart : IRegionPart
     {
         _context = context;
         _logs = logs;
+        _shared = new(context);
     }
 
     /// <summary>Returns when the registry has read the logs up to the end that they had at its start. Waits only <see cref="Patience"/> for a log that cannot be read.</summary>
@@ -67,7 +70,10 @@ internal sealed class RegistryPart : IRegionPart
     }
 
     public IReadOnlyList<Finding> Findings() =>
-        [.. _registry!.OldLogs.SelectMany(static one => OldRegistries.FindingsOf(one.Tenant, one.Follower.Report))];
+    [
+        .. _registry!.OldLogs.SelectMany(static one => OldRegistries.FindingsOf(one.Tenant, one.Follower.Report)),
+        .. _shared.Findings(_registry),
+    ];
 
     public async ValueTask DisposeAsync()
     {
@@ -140,6 +146,7 @@ internal sealed class RegistryPart : IRegionPart
         var image = _context.Ledger.Image;
         var seen = Interlocked.Exchange(ref _seen, image);
         if (!ReferenceEquals(seen.Tenants, image.Tenants) || !ReferenceEquals(seen.Clusters, image.Clusters)
+            || !ReferenceEquals(seen.Grants, image.Grants) || image.TopicsChangedSince(seen).Any(one => image.GrantsOf(one.Name).Any())
             || image.TopicsChangedSince(seen).Any(static change => change.After is { IsSchemaLog: true, FormerMirrors.IsEmpty: false }))
         {
             Wake();
@@ -158,6 +165,7 @@ internal sealed class RegistryPart : IRegionPart
                     _registry!.FollowOldLog(cluster.Owner!);
                 }
 
+                _shared.Open(_registry!);
                 _present.RemoveWhere(_logs.IsKeptElsewhere);
                 var missing = _context.Federation.Tenants.Names.Where(name => !_present.Contains(name) && !_logs.IsKeptElsewhere(name));
                 foreach (var tenant in missing.ToList())
@@ -241,6 +249,7 @@ internal sealed class RegistryPart : IRegionPart
         OpenLog = OpenLog,
         DataFolder = role.DataFolder,
         HomeOf = HomeOf,
+        SharedTopicOf = _shared.Find,
         OldRegistryOf = tenant => OldRegistries.Of(_context, tenant),
         Clock = _context.Clock,
         Loggers = _context.Federation.Loggers,

@@ -18,15 +18,21 @@ internal static class SchemaAnswers
     public readonly record struct Shape(bool IsFull, string? Format, bool WithQualifiedReferences)
     {
         public static Shape Of(Call call) => new(call.IsFull, call.Query("format") is { Length: > 0 } format ? format : null,
-            string.Equals(call.Query("referenceFormat"), "qualified", StringComparison.OrdinalIgnoreCase));
+            string.Equals(call.Query("referenceFormat"), "qualified", StringComparison.OrdinalIgnoreCase))
+        {
+            Prefix = call.Shared is { IsInPath: false } shared ? shared.Prefix : null,
+        };
 
-        public bool IsPlain => Format is null && !WithQualifiedReferences;
+        /// <summary>Comes before the references of a shared topic's schema, or the client would look for them among its own.</summary>
+        public string? Prefix { get; init; }
+
+        public bool IsPlain => Format is null && !WithQualifiedReferences && Prefix is null;
     }
 
     /// <summary>The members of a version.</summary>
     public static void WriteVersion(Utf8JsonWriter writer, StoredSchema schema, Shape shape, string text)
     {
-        writer.WriteString("subject"u8, schema.Subject);
+        writer.WriteString("subject"u8, shape.Prefix + schema.Subject);
         writer.WriteNumber("version"u8, schema.Version);
         writer.WriteNumber("id"u8, schema.Id);
         if (shape.IsFull)
@@ -45,7 +51,7 @@ internal static class SchemaAnswers
     {
         if (shape.IsFull)
         {
-            writer.WriteString("subject"u8, schema.Subject);
+            writer.WriteString("subject"u8, shape.Prefix + schema.Subject);
             writer.WriteNumber("version"u8, schema.Version);
             writer.WriteString("guid"u8, schema.Guid);
         }
@@ -84,10 +90,10 @@ internal static class SchemaAnswers
 
     private static void WriteContract(Utf8JsonWriter writer, StoredSchema schema, Shape shape)
     {
-        if (shape.WithQualifiedReferences)
+        if (shape.WithQualifiedReferences || shape.Prefix is not null)
         {
             var context = SubjectName.Parse(schema.Subject).Context;
-            ContractsJson.Write(writer, schema.References, reference => SubjectName.ParseWithin(reference.Subject, context).ToString());
+            ContractsJson.Write(writer, schema.References, reference => shape.Prefix + SubjectName.ParseWithin(reference.Subject, context));
         }
         else
         {

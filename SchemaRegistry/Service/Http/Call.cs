@@ -3,6 +3,7 @@ using System.Text.Json;
 using Kernel;
 using Microsoft.AspNetCore.Http;
 using SchemaRegistry.Core.Subjects;
+using SchemaRegistry.Service.Grants;
 using SchemaRegistry.Service.Linking;
 using SchemaRegistry.Service.State;
 using SchemaRegistry.Service.Tenants;
@@ -10,7 +11,9 @@ using SchemaRegistry.Service.Tenants;
 namespace SchemaRegistry.Service.Http;
 
 /// <summary>One request on its way through an endpoint: its parameters, read as leniently as Confluent reads them, and the state it looks at.</summary>
-internal sealed class Call(HttpContext http, Tenant tenant, ITenantRights rights, RequestPath path, string[] values)
+/// <param name="shared">If set, the tenant is the topic's owner, and the caller sees only the topic's schemas.</param>
+internal sealed class Call(
+    HttpContext http, Tenant tenant, ITenantRights rights, RequestPath path, string[] values, SharedRequest? shared = null)
 {
     private const string UnknownProperties = "Confluent-Accept-Unknown-Properties";
     private static readonly JsonDocumentOptions Reading = new() { MaxDepth = Limits.MaxSchemaRequestDepth };
@@ -27,10 +30,15 @@ internal sealed class Call(HttpContext http, Tenant tenant, ITenantRights rights
     public ITenantRights Rights => rights;
 
     /// <summary>One state for the whole request.</summary>
-    public RegistryImage Image { get; } = tenant.Registry.Image;
+    public RegistryImage Image { get; } = shared?.Topic.ViewOf(tenant.Registry) ?? tenant.Registry.Image;
+
+    public SharedRequest? Shared => shared;
+
+    /// <summary>The schemas of one of the tenant's shared topics; null if there is no such topic in this region.</summary>
+    public Func<string, Task<RegistryImage?>> SharedViewOf { get; init; } = static _ => Task.FromResult<RegistryImage?>(null);
 
     /// <summary>The same request for a second attempt. It must have no body.</summary>
-    public Call WithPresentImage() => new(http, tenant, rights, path, values);
+    public Call WithPresentImage() => new(http, tenant, rights, path, values, shared);
 
     /// <summary>The client takes what newer releases answer with.</summary>
     public bool IsFull { get; } = IsTrue(http.Request.Headers[UnknownProperties].ToString());
@@ -53,7 +61,7 @@ internal sealed class Call(HttpContext http, Tenant tenant, ITenantRights rights
             : throw new RegistryException(HttpErrors.NotFound);
 
     /// <summary>The subject that the path names, with its context, before aliases.</summary>
-    public SubjectName Subject(int index = 0) => SubjectName.ParseWithin(values[index], Context);
+    public SubjectName Subject(int index = 0) => SubjectName.ParseWithin(shared?.WithoutPrefix(values[index]) ?? values[index], Context);
 
     /// <summary>The subject that the path names, or the one it is an alias for. Throws <see cref="RegistryException"/> 42208 for what can be none.</summary>
     public SubjectName ResolvedSubject(int index = 0) => Image.Resolve(Subject(index));
@@ -73,7 +81,7 @@ internal sealed class Call(HttpContext http, Tenant tenant, ITenantRights rights
         var text = Query(name);
         if (!HasContext)
         {
-            return text;
+            return text is null || shared is null ? text : shared.WithoutPrefix(text);
         }
 
         return text is not null && text.StartsWith(':') ? text : $":{Context}:{text}";

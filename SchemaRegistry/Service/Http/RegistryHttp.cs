@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Service.Api;
+using SchemaRegistry.Service.Grants;
 using SchemaRegistry.Service.Importing;
 using SchemaRegistry.Service.Linking;
 using SchemaRegistry.Service.State;
@@ -26,6 +27,9 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
 
     /// <inheritdoc cref="RegistryOptions.HomeOf"/>
     public required Func<string, WriteHome> HomeOf { get; init; }
+
+    /// <inheritdoc cref="RegistryOptions.SharedTopicOf"/>
+    public required Func<string, string, SharedTopic?> SharedTopicOf { get; init; }
 
     /// <summary>Answers with the status 403.</summary>
     public static Task ForbidAsync(HttpResponse response, string why) => WriteAsync(response, Answer.Of(new RegistryError(StatusCodes.Status403Forbidden, why)), MediaTypes.Default);
@@ -100,7 +104,25 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             return Answer.Of(HttpErrors.UnsupportedEncoding(headers.ContentEncoding.ToString()));
         }
 
-        if (HomeOf(tenant.Tenant) is { ServesReads: true } remote)
+        var shared = SharedRequest.Of(http, path, route, values, alias => SharedTopicOf(tenant.Tenant, alias));
+        if (shared is not null)
+        {
+            // From here on, it is a request to the owner's registry. If that has to ask its home, it does so for the reader.
+            shared.Check(route, tenant.Rights);
+            headers.Authorization = shared.Topic.Authorization;
+            headers.Remove(OffsetHeader);
+            headers.Remove(OwnRegistryProbe.Header);
+            rawTarget = path.Tenant is null ? $"/tenants/{tenant.Tenant}{rawTarget}" : rawTarget;
+            (tenant, path) = (tenant with { Tenant = shared.Topic.Owner, Rights = OpenRights.All }, path with { Context = null });
+        }
+
+        if (shared is { Topic.IsHere: false } && HomeOf(tenant.Tenant).IsHere)
+        {
+            // The owner has no schemas yet. An open registry would get a mirror of them, in a region that does not have the topic.
+            return Answer.Of(RegistryError.SubjectNotFound(shared.Prefix));
+        }
+
+        if (HomeOf(tenant.Tenant) is var remote && (remote.ServesReads || shared is { Topic.IsHere: false }))
         {
             // The home checks the client's rights.
             return await registries.To(remote.Registry ?? throw new RegistryException(RegistryError.NoLeader())).PassAsync(http, rawTarget);
@@ -114,7 +136,10 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             await opened.OldLog.CatchUpAsync(http.RequestAborted);
         }
 
-        var call = new Call(http, opened, tenant.Rights, path, values);
+        var call = new Call(http, opened, tenant.Rights, path, values, shared)
+        {
+            SharedViewOf = alias => ViewAsync(http, SharedTopicOf(tenant.Tenant, alias)),
+        };
         var subject = route.Subject >= 0 ? call.Subject(route.Subject) : new SubjectName(call.Context, "");
         call.Demand(route.OperationOn(subject), subject);
         if (route.FollowsAliases)
@@ -152,6 +177,18 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             // Topics are mirrored independently, so a record can arrive in this region before its schema. Consumers do not retry after 404.
             return await registries.To(source).FindAsync(call, rawTarget) ?? Answer.Of(unknown.Error);
         }
+    }
+
+    private async Task<RegistryImage?> ViewAsync(HttpContext http, SharedTopic? topic)
+    {
+        if (topic is not { IsHere: true })
+        {
+            return null;
+        }
+
+        var owner = registries.Of(topic.Owner).Registry;
+        await ReadyAsync(http, owner, wanted: -1);
+        return topic.ViewOf(owner);
     }
 
     /// <summary>A record can arrive before its schema was copied from the tenant's old registry.</summary>

@@ -41,7 +41,9 @@ internal static class ClientRules
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
             FederationCommand.EndClientChange end => Changed(routing, routing.Change!.Next, end.Shifts, now) with
             {
-                IsAfterLoss = !routing.Change.Skipped.IsEmpty, Removed = end.Removed,
+                // After a change that moves no client, those that still arrive are from the loss.
+                IsAfterLoss = !routing.Change.Skipped.IsEmpty || (end.Shifts is [] && routing is { IsRecent: true, IsAfterLoss: true }),
+                Removed = end.Removed,
             },
             FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },
             _ => routing with { Routes = routing.Routes.WithoutReturns(), IsRecent = false },

@@ -41,8 +41,10 @@ public sealed class RemoteHomes
                 byId.Remove(former);
             }
 
-            // Apache Kafka would accept writes to a removed mirror, so they go to the home until that is deleted.
-            if (topic is not null && topic.Home != region && (topic.IsOnKafka(region) ? topic.Replicas() : topic.Mirrors).Contains(region))
+            // Apache Kafka would accept writes to a removed mirror, so they go to the home until that is deleted. A region that was
+            // removed as lost may still serve clients for a moment after it has learned that.
+            var hasRemoved = topic?.IsOnKafka(region) == true && topic.FormerMirrorIn(region) is { State: not FormerMirrorState.Deleted };
+            if (topic is not null && topic.Home != region && (hasRemoved || topic.Mirrors.Contains(region)))
             {
                 byName.Add(name, topic);
                 if (topic.IdIn(region) is { } id)

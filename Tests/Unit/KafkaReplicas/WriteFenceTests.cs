@@ -40,6 +40,7 @@ public sealed class WriteFenceTests
     [Theory]
     [InlineData(FormerMirrorState.Kept, true)]
     [InlineData(FormerMirrorState.Deleting, true)]
+    [InlineData(FormerMirrorState.Abandoned, true)]
     [InlineData(FormerMirrorState.Deleted, false)]
     public void Writes_go_to_the_home_while_Apache_Kafka_has_a_removed_mirror(FormerMirrorState state, bool areForwarded)
     {

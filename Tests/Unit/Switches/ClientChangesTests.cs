@@ -180,6 +180,17 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_rule_that_moves_no_client_does_not_hide_the_truncation_of_a_loss()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        _ledger.FailOver(Us, [5, 7]);
+        var number = Routing.Number;
+        Ask(new ClientWish.Follow(!Routing.Routes.FollowsHomes));
+        Assert.Equal((number + 1, null), (Routing.Number, Routing.Change));
+        Assert.Equal(7, ClientEpochs.EndOfForeignEpoch(Routing, _ledger.Orders with { IsRebuilt = true }, partition: 1));
+    }
+
+    [Fact]
     public void A_consumer_that_has_continued_after_a_loss_does_not_go_back_again()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));

@@ -87,7 +87,9 @@ public sealed class DifferTests(ITestOutputHelper output)
         var kafka = Path.Combine(folder, "kafka");
         try
         {
-            var oracle = (await Run.AsyncOk(cluster, ["up", kafka, "--port", $"{Ports.Block(2)}", .. oracleOptions])).Trim();
+            var port = Ports.Block(2);
+            await KafkaScript.UpAsync(kafka, port, 1, oracleOptions);
+            var oracle = $"127.0.0.1:{port}";
             var allow = Path.Combine(folder, "allow.txt");
             await File.WriteAllLinesAsync(allow, allowed.SelectMany(static file => File.ReadLines(file)));
             var runs = new List<DifferRun>();

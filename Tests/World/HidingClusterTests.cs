@@ -167,7 +167,7 @@ public sealed class HidingClusterTests : IAsyncDisposable
             $"rsm.config.dir={_folder}/store", "remote.log.metadata.manager.listener.name=PLAINTEXT", "broker.session.timeout.ms=4000",
             "rlmm.config.remote.log.metadata.topic.replication.factor=1", "rlmm.config.remote.log.metadata.topic.num.partitions=1",
         ];
-        await Run.AsyncOk(_script, ["up", _folder, "--port", $"{_port}", .. settings.SelectMany(static one => (string[])["--set", one])]);
+        await KafkaScript.UpAsync(_folder, _port, 1, KafkaScript.Set(settings));
         using var admin = Admin(Direct);
         await admin.CreateTopicsAsync(((string[])["orders", "secret-1", "canary", "ancient", "tiered"]).Select(static name =>
             new TopicSpecification
@@ -177,6 +177,6 @@ public sealed class HidingClusterTests : IAsyncDisposable
         await WriteAsync(Direct, "ancient");
         await Run.AsyncOk(_script, ["kill", _folder, "1"]);
         await File.WriteAllBytesAsync(Path.Combine(_folder, "1", "ancient-0", $"{0:D20}.log"), Convert.FromHexString(OldSegment));
-        await Run.AsyncOk(_script, ["start", _folder, "1"]);
+        await KafkaScript.StartAsync(_folder, 1);
     }
 }

@@ -39,14 +39,14 @@ public sealed class KafkaPeers : IAsyncLifetime
 
         _port = Ports.Block(Brokers * PortsPerBroker);
         _tool = tool;
-        await RunAsync(
-            tool, "up", _folder, "--brokers", $"{Brokers}", "--port", $"{_port}", "--set", "broker.session.timeout.ms=3000", "--set", "broker.heartbeat.interval.ms=500",
-            "--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=200", "--set", "default.replication.factor=3");
+        await KafkaScript.UpAsync(_folder, _port, Brokers, KafkaScript.Set(
+            "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "default.replication.factor=3",
+            "transaction.abort.timed.out.transaction.cleanup.interval.ms=200"));
     }
 
     public Task KillAsync(int broker) => RunAsync(_tool!, "kill", _folder, $"{broker}");
 
-    public Task RestartAsync(int broker) => RunAsync(_tool!, "start", _folder, $"{broker}");
+    public Task RestartAsync(int broker) => KafkaScript.StartAsync(_folder, broker);
 
     /// <summary>Stops the process with SIGSTOP: it keeps its port and its connections, but answers nothing.</summary>
     public Task HangAsync(int broker) => RunAsync("kill", "-STOP", PidOf(broker));

@@ -55,7 +55,7 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
         var areThere = await Task.WhenAll(copies.Select(region => AwaitCopyAsync(grant, region, cancel))).ConfigureAwait(false);
         var late = string.Join(", ", copies.Where((_, at) => !areThere[at]));
         var described = DescribeForReader(grant);
-        List<string> warnings = [];
+        List<string> warnings = [.. await new SchemaConflicts(options).WarningsAsync(ledger.Image, grant, cancel).ConfigureAwait(false)];
         if (described.Regions is [])
         {
             warnings.Add($"{owner}/{topic} is in no region that {reader} may use: ask {owner} for a mirror in one of them");
@@ -112,6 +112,7 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
             return after;
         }
 
+        await new SchemaConflicts(options).CheckAsync(ledger.Image, reader, alias, cancel).ConfigureAwait(false);
         var list = await control.LocalTopics.ListAsync(reader, cancel).ConfigureAwait(false);
         if (Array.Find(list.Local!, own => own.Name == alias) is { } taken)
         {

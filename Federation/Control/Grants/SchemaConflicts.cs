@@ -14,6 +14,7 @@ internal sealed class SchemaConflicts(ControlOptions options)
 {
     private const int MaxNamedIds = 5;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The warning about ids that collide.</summary>
     public static string Describe(TopicGrant grant, int[] ids)
@@ -42,7 +43,16 @@ internal sealed class SchemaConflicts(ControlOptions options)
             return [];
         }
 
-        return await AskAsync(image, grant.Reader, grant.Alias!, "collidingIds", cancel).ConfigureAwait(false) switch
+        // A registry in another process learns of the attachment a little later.
+        var started = options.Clock.Monotonic;
+        JsonElement[]? colliding;
+        while ((colliding = await AskAsync(image, grant.Reader, grant.Alias!, "collidingIds", cancel).ConfigureAwait(false)) is null
+            && options.Clock.Monotonic - started < Patience / 2)
+        {
+            await Task.Delay(PollInterval, options.Clock.Provider, cancel).ConfigureAwait(false);
+        }
+
+        return colliding switch
         {
             null => [$"the schema ids of {grant.Alias} could not be compared with those of {grant.Reader}, and may collide"],
             [] => [],

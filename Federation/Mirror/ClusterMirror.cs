@@ -1,6 +1,7 @@
 using System.Net;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.TenantMoves;
 using Federation.Mirror.Destination;
 using Federation.Mirror.Groups;
 using Federation.Mirror.Source;
@@ -40,14 +41,18 @@ public sealed class ClusterMirror : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly RegionId _source;
     private readonly RegionId _destination;
-    private readonly TopicList _topics;
+    private readonly TopicList _all;
+    private readonly TopicList _copied = new();
     private readonly LinkService _service;
     private readonly LinkServer _server;
     private readonly MirrorLoops _loops;
     private readonly OffsetsFollowers _offsets;
 
-    private ClusterMirror(RegionId source, MirrorOptions receiving, TopicList topics, LinkService service, LinkServer server) =>
-        (_source, _destination, _topics, _service, _server, _loops, _offsets) = (source, receiving.Region, topics, service, server, new(receiving), new(receiving));
+    private ClusterMirror(RegionId source, MirrorOptions receiving, TopicList topics, LinkService service, LinkServer server)
+    {
+        (_source, _destination, _all, _service, _server) = (source, receiving.Region, topics, service, server);
+        (_loops, _offsets) = (new(receiving with { View = _copied, Adjust = _copied.Adjust }), new(receiving));
+    }
 
     /// <summary>The bytes that were stored on the destination since the start.</summary>
     public long MirroredBytes => _loops.Mirrored().GetValueOrDefault(_source).Bytes;
@@ -69,6 +74,7 @@ public sealed class ClusterMirror : IAsyncDisposable
             LinkBind = new(IPAddress.Loopback, 0),
             LinkOf = static _ => null,
             View = topics,
+            GroupsOf = () => topics.Tenant,
             SecureListener = connections.Admit,
             SecureConnections = connections.Connect,
             Clock = options.Clock,
@@ -78,7 +84,7 @@ public sealed class ClusterMirror : IAsyncDisposable
         var service = new LinkService(sending, others: null);
         var server = await LinkServer.StartAsync(sending, service, processes: null, cancel).ConfigureAwait(false);
         var address = new Uri($"http://{server.EndPoint}");
-        var receiving = sending with { Region = options.Region, Cluster = options.To, LinkOf = _ => address, Adjust = topics.Adjust };
+        var receiving = sending with { Region = options.Region, Cluster = options.To, LinkOf = _ => address };
         return new(sending.Region, receiving, topics, service, server);
     }
 
@@ -87,25 +93,10 @@ public sealed class ClusterMirror : IAsyncDisposable
     /// Their mirrors are ignored. The destination stores a topic's home and fencing epoch as the source of its mirror, so the real home's link can continue it later. The mirror
     /// finds further partitions by itself. Their settings count where the source's topic has none of its own.
     /// </param>
-    public void SetTopics(IReadOnlyCollection<FederatedTopic> topics)
-    {
-        var wanted = topics.ToDictionary(static topic => topic.ClusterName, StringComparer.Ordinal);
-        lock (_gate)
-        {
-            var before = _topics.State;
-            var image = before.Topics.Keys.Where(name => !wanted.ContainsKey(name)).Aggregate(before.Image, static (image, name) => image.WithoutTopic(name));
-            foreach (var topic in topics.Where(topic => topic != before.Topics.GetValueOrDefault(topic.ClusterName)))
-            {
-                ArgumentOutOfRangeException.ThrowIfLessThan(topic.Partitions, 1, nameof(topics));
-                image = image.WithTopic(topic with { Home = _source, Mirrors = [_destination] });
-            }
+    public void SetTopics(IReadOnlyCollection<FederatedTopic> topics) => Set(topics, call: null);
 
-            _topics.State = new(image, wanted);
-            _service.OnImageChanged();
-            _loops.OnImageChanged();
-            _offsets.OnImageChanged();
-        }
-    }
+    /// <summary>Like the other overload, with only the groups that the call asks for.</summary>
+    internal void SetTopics(TenantCall.CopyTopics call) => Set(call.Topics, call);
 
     /// <summary>The progress of each partition, by topic and index. Right after <see cref="SetTopics"/>, a new topic may still be missing.</summary>
     public IReadOnlyList<PartitionMirrorStatus> Status() => _loops.Status();
@@ -119,6 +110,23 @@ public sealed class ClusterMirror : IAsyncDisposable
         await _loops.DisposeAsync().ConfigureAwait(false);
         await _offsets.DisposeAsync().ConfigureAwait(false);
         await _server.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private void Set(IReadOnlyCollection<FederatedTopic> topics, TenantCall.CopyTopics? call)
+    {
+        var isForReaders = call is { Tenant: null };
+        lock (_gate)
+        {
+            (_all.Tenant, _copied.AddsSettings) = (call?.Tenant, !isForReaders);
+            _all.Set([.. topics, .. call?.Attached ?? []], _source, _destination);
+            _copied.Set(topics, _source, _destination);
+            _service.OnImageChanged();
+            _loops.OnImageChanged();
+            if (!isForReaders)
+            {
+                _offsets.OnImageChanged();
+            }
+        }
     }
 
     private sealed record Listed(FederationImage Image, Dictionary<string, FederatedTopic> Topics);
@@ -135,11 +143,29 @@ public sealed class ClusterMirror : IAsyncDisposable
             remove { }
         }
 
-        public Listed State { get => _state; set => _state = value; }
+        /// <inheritdoc cref="MirrorOptions.GroupsOf"/>
+        public TenantId? Tenant { get; set; }
+
+        /// <summary>Whether the topics' settings count where the source has none of its own.</summary>
+        public bool AddsSettings { get; set; }
 
         public FederationImage Image => _state.Image;
 
-        public MirrorEffect.OpenCopy Adjust(MirrorEffect.OpenCopy open) =>
-            _state.Topics.GetValueOrDefault(open.Topic) is { } topic ? open with { Source = topic.Home, Configs = topic.Configs.SetItems(open.Configs) } : open;
+        public void Set(IReadOnlyCollection<FederatedTopic> topics, RegionId source, RegionId destination)
+        {
+            var (before, wanted) = (_state, topics.ToDictionary(static topic => topic.ClusterName, StringComparer.Ordinal));
+            var image = before.Topics.Keys.Except(wanted.Keys).Aggregate(before.Image, static (image, name) => image.WithoutTopic(name));
+            foreach (var topic in topics.Where(topic => topic != before.Topics.GetValueOrDefault(topic.ClusterName)))
+            {
+                ArgumentOutOfRangeException.ThrowIfLessThan(topic.Partitions, 1, nameof(topics));
+                image = image.WithTopic(topic with { Home = source, Mirrors = [destination] });
+            }
+
+            _state = new(image, wanted);
+        }
+
+        public MirrorEffect.OpenCopy Adjust(MirrorEffect.OpenCopy open) => _state.Topics.GetValueOrDefault(open.Topic) is { } topic
+            ? open with { Source = topic.Home, Configs = AddsSettings ? topic.Configs.SetItems(open.Configs) : open.Configs }
+            : open;
     }
 }

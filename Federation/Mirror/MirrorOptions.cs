@@ -81,6 +81,9 @@ public sealed record MirrorOptions
     /// <summary>Changes what the destination stores about a mirror; null leaves it as it is.</summary>
     internal Func<MirrorEffect.OpenCopy, MirrorEffect.OpenCopy>? Adjust { get; init; }
 
+    /// <summary>Returns the only tenant whose groups' offsets are sent; null for all.</summary>
+    internal Func<TenantId?> GroupsOf { get; init; } = static () => null;
+
     /// <summary>The leases that gateways fetch from this process; null if it renews none.</summary>
     internal Clusters.WriteGuards.RenewedLeases? Leases { get; init; }
 

@@ -96,6 +96,9 @@ internal static class ImageReader
                 case nameof(FederationImage.MovedTenants):
                     image = image with { MovedTenants = ReadPart(ref reader, image.MovedTenants) };
                     break;
+                case nameof(FederationImage.SharedCopies):
+                    image = image with { SharedCopies = ReadPart(ref reader, image.SharedCopies) };
+                    break;
                 case nameof(FederationImage.Leaving):
                     image = image with { Leaving = ReadPart(ref reader, image.Leaving) };
                     break;

@@ -63,6 +63,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.TenantMoveBegun { Options.NewTopics: not null } => Guarantees,
         FederationRecord.GroupChanged => Groups,
         FederationRecord.TenantMoveBegun { Options.Continues: true } => Guarantees,
+        FederationRecord.SharedCopyNoted => Guarantees,
         FederationRecord.CopyTakenOver or FederationRecord.SettingsChanged { Defaults: not null } => Guarantees,
         FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,
         FederationRecord.OfCluster or FederationRecord.OfTenantMove => SeveralClusters,

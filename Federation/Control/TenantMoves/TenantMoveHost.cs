@@ -5,6 +5,7 @@ using Federation.Control.Measurements;
 using Federation.Control.Moves;
 using Federation.Control.Regions;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Grants;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
@@ -23,11 +24,14 @@ public interface IClusterMirror : IAsyncDisposable
 {
     /// <summary>Mirrors these topics from now on, and returns the progress of each partition.</summary>
     IReadOnlyList<PartitionMirrorStatus> Follow(IReadOnlyList<FederatedTopic> topics);
+
+    /// <summary>The same, with only the groups that the call asks for.</summary>
+    IReadOnlyList<PartitionMirrorStatus> Follow(TenantCall.CopyTopics copy) => Follow(copy.Topics);
 }
 
 /// <summary>
-/// Runs the moves of a region's tenants, watches their old copies, and mirrors the settings of their groups. Only the region's active
-/// control node runs it. Thread-safe.
+/// Runs the moves of a region's tenants, watches their old copies, keeps the copies of shared topics, and mirrors the settings of groups.
+/// Only the region's active control node runs it. Thread-safe.
 /// </summary>
 public sealed class TenantMoveHost : IAsyncDisposable
 {
@@ -43,6 +47,7 @@ public sealed class TenantMoveHost : IAsyncDisposable
     private readonly OldCopies _oldCopies;
     private readonly StrayTopics _strays;
     private readonly GroupSettingsMirror _groups;
+    private readonly CopyKeeper _copies;
     private readonly RegionDriver _driver;
 
     /// <param name="peerOf">Returns a region, also this one; null if no process of it is known.</param>
@@ -60,6 +65,7 @@ public sealed class TenantMoveHost : IAsyncDisposable
         };
         var machine = new RegionMachine(region.Region, MaxCalls);
         (_mover, _oldCopies, _strays, _groups) = (new(machine), new(machine), new(machine), new(machine));
+        _copies = new(machine);
         _driver = new(machine, _effects, clock);
         region.Moves = this;
     }
@@ -67,6 +73,9 @@ public sealed class TenantMoveHost : IAsyncDisposable
     public IEnumerable<Finding> Findings() => _mover.Progress.Where(static move => move.Problem is not null)
         .Select(static move => FindingKind.TenantMoveStuck.About(FindingSubject.Tenant(move.Tenant), $"move of tenant {move.Tenant}: {move.Problem}"))
         .Concat(_oldCopies.Problems.Select(static old => KindOf(old).About(FindingSubject.Tenant(old.Tenant), old.Text)))
+        .Concat(_copies.Problems.Select(static copy => FindingKind.SharedCopyPaused.About(FindingSubject.Topic(copy.Topic), copy.Text)))
+        .Concat(_strays.Forks.Select(static fork => FindingKind.ForkForgotten.About(
+            FindingSubject.Topic(fork.Topic), $"{fork.Topic} on {fork.Cluster} has records that only a shared topic's copy had left")))
         .Concat(_strays.Found.Select(static stray =>
             FindingKind.TenantRecordsElsewhere.About(FindingSubject.Tenant(stray.Tenant.Name), stray.Text)));
 
@@ -169,7 +178,7 @@ public sealed class TenantMoveHost : IAsyncDisposable
             _mirrors[copy.Name] = running = (await _startMirror(copy.Name, from, to).ConfigureAwait(false), from, to);
         }
 
-        return running.Mirror.Follow(copy.Topics);
+        return running.Mirror.Follow(copy);
     }
 
     private async Task<object?> StopAsync(string name)

@@ -27,9 +27,15 @@ public sealed class CleanableEnds(RegionId region, IControlLedger ledger, IHomeC
     private readonly Dictionary<string, FederatedTopic> _wanted = new(StringComparer.Ordinal);
     private Task _asking = Task.CompletedTask;
 
+    /// <summary>Null if the copies of shared topics do not count.</summary>
+    internal SharedCopyEnds? Copies { get; init; }
+
     /// <summary>The offset below which a partition may be compacted; long.MaxValue if no other region has the topic.</summary>
     /// <param name="name">The topic's name on the clusters.</param>
-    public long Of(Guid topicId, string name, int partition)
+    public long Of(Guid topicId, string name, int partition) =>
+        Math.Min(OfRegions(topicId, name, partition), Copies?.Of(name, partition, _stop.Token) ?? long.MaxValue);
+
+    private long OfRegions(Guid topicId, string name, int partition)
     {
         // The copy of a tenant that moves must get every deletion marker, like a mirror.
         if (ledger.Image.MoveOf(region, QualifiedName.Parse(name).Tenant) is not null)

@@ -21,6 +21,13 @@ public sealed class ImportedCommits
     public static string MetadataOf(GroupCommit commit) =>
         string.Create(CultureInfo.InvariantCulture, $"{Mark}{commit.CommittedMs};") is var mark && mark.Length + commit.Metadata.Length > MaxMetadataChars ? mark : mark + commit.Metadata;
 
+    /// <summary>The metadata for an offset that is stored once more, and must not replace another region's commit.</summary>
+    internal static string AsOldest(string metadata)
+    {
+        var mark = Read(metadata).CommittedMs is null ? $"{Mark}1;" : "";
+        return mark.Length + metadata.Length > MaxMetadataChars ? mark : mark + metadata;
+    }
+
     /// <summary>The metadata as the client has committed it, and the original time if it is that of a copied commit.</summary>
     public static (string Metadata, long? CommittedMs) Read(string metadata) =>
         metadata.StartsWith(Mark, StringComparison.Ordinal) && metadata.IndexOf(';', StringComparison.Ordinal) is > 0 and var end

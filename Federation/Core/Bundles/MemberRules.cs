@@ -59,6 +59,7 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
             // The new home reports these steps for all members at once.
             FederationCommand.NoteDrained => Unchanged(topic),
             FederationCommand.NoteFenced or FederationCommand.NotePromoted when topic.IsPromoting => Unchanged(topic),
+            FederationCommand.RaiseEpoch => Repair(bundle, topic, decideAlone(command)),
             FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => Repair(bundle, topic, decideAlone(command)),
             FederationCommand.NoteRejoined back when topic.IsCommitLog => DiscardFork(topic, back, decideAlone(command)),
             FederationCommand.NoteFork { IsInPlace: true } fork when topic.IsCommitLog => DiscardFork(fork, decideAlone(command)),

@@ -33,6 +33,11 @@ internal static class ClusterOwners
             return $"tenant {moving} is moving to cluster {cluster.Name}";
         }
 
+        if (image.SharedCopies.Values.FirstOrDefault(copy => copy.Cluster == cluster.Name) is { } shared)
+        {
+            return $"cluster {cluster.Name} has a copy of the shared topic {shared.Topic}";
+        }
+
         // Every federation has the development tenant, and the schema registries create their logs when a region starts.
         bool IsUnused(TenantAccount account) =>
             cluster.IsDefault && account.Id == TenantId.Development && account is { Credentials.Count: 0, State: not TenantState.Deleted };

@@ -230,6 +230,11 @@ public static class ClusterRules
             return Refuse(FederationError.Conflict, passwords);
         }
 
+        if (tenants.Count == 0 && Grants.SharedCopyRules.WhyNeeded(image, cluster) is { } copy)
+        {
+            return Refuse(FederationError.Conflict, copy);
+        }
+
         var named = tenants.Take(MaxNamedTenants).Select(static account => account.State == TenantState.Deleted ? $"{account.Id} (being deleted)" : account.Id.Name);
         return tenants.Count == 0 ? Accept(removed) : Refuse(
             FederationError.Conflict,

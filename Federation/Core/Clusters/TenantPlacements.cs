@@ -138,7 +138,10 @@ public static class TenantPlacements
                 return Refuse(FederationError.Conflict, ClusterOwners.NoCluster(image, lost.Region));
             }
 
-            if (LeastLoaded(others.Where(other => why is null || other.Kind != ClusterKind.ApacheKafka)) is not { } cluster)
+            // The readers' copies of its shared topics may be all that is left of them.
+            var able = others.FindAll(other => why is null || other.Kind != ClusterKind.ApacheKafka);
+            var copied = image.SharedCopies.Values.Where(one => one.Owner == account.Id).Select(static one => one.Cluster);
+            if ((LeastLoaded(able.IntersectBy(copied, static other => other.Name)) ?? LeastLoaded(able)) is not { } cluster)
             {
                 return Refuse(
                     FederationError.Conflict,

@@ -164,6 +164,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "Remove the cause. The drill then returns by itself. `fed drill end --stay` leaves the clients and homes where they are.");
     public static readonly FindingKind TenantMoveStuck = new(
         "tenant-move-stuck", Severity.Warning, "Remove the cause. The work then continues by itself. `fed tenant move --cancel` leaves the tenant where it is.");
+    public static readonly FindingKind SharedCopyPaused = new(
+        "shared-copy-paused", Severity.Warning, "Remove the cause. The copy then continues by itself, and its readers skip no record.");
     public static readonly FindingKind OldCopyInUse = new(
         "old-copy-in-use", Severity.Critical, "Connect the client to the gateways, and save what it has written to the old cluster. Then run `fed tenant clean-up --accept-loss`.");
     public static readonly FindingKind TenantRecordsElsewhere = new(

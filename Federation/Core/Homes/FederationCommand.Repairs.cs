@@ -41,4 +41,9 @@ public abstract partial record FederationCommand
 
     /// <summary>An operator accepts that the records in a topic's open loss reports about a region are lost. If the region returns with them, it still keeps them as a fork.</summary>
     public sealed record CloseLoss(string Tenant, string Name, string Region) : OfMove(Tenant, Name);
+
+    /// <summary>Gives a topic a higher fencing epoch, and changes nothing else. Ignored while its home moves.</summary>
+    /// <param name="FencingEpoch">The present one. A command about an earlier one is ignored.</param>
+    /// <param name="Cause">For operators.</param>
+    public sealed record RaiseEpoch(string Tenant, string Name, long FencingEpoch, string Cause) : OfMove(Tenant, Name);
 }

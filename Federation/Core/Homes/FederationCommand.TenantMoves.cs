@@ -41,4 +41,9 @@ public abstract partial record FederationCommand
 
     /// <summary>The cluster no longer has the old copy with this <see cref="OldCopy.Number"/>.</summary>
     public sealed record NoteOldCopyDeleted(string Tenant, RegionId Region, long Number) : OfTenantMoveStep(Tenant, Region);
+
+    /// <summary>A region adds, changes or has deleted a copy of a tenant's shared topic.</summary>
+    /// <param name="Copy">With the version that the region has seen. Its offsets are added to those that the ledger has.</param>
+    public sealed record NoteSharedCopy(string Tenant, RegionId Region, Grants.SharedCopy Copy, bool IsDeleted)
+        : OfTenantMoveStep(Tenant, Region);
 }

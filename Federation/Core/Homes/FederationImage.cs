@@ -84,6 +84,10 @@ public sealed record FederationImage
     /// <summary>The tenants that move between the clusters of a region, or have done so, by region/tenant.</summary>
     public ImmutableSortedDictionary<string, TenantMoves.MovedTenant> MovedTenants { get; init; } = ImmutableSortedDictionary.Create<string, TenantMoves.MovedTenant>(StringComparer.Ordinal);
 
+    /// <summary>The copies of shared topics on their readers' clusters, by cluster/topic. The image of one cluster has all.</summary>
+    public ImmutableSortedDictionary<string, SharedCopy> SharedCopies { get; init; } =
+        ImmutableSortedDictionary.Create<string, SharedCopy>(StringComparer.Ordinal);
+
     /// <summary>Topics that were given up and may still stand on some cluster, by the name that they have there. A name is free again when it is in neither list.</summary>
     public ImmutableSortedDictionary<string, FederatedTopic> Leaving { get; init; } = ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal);
 

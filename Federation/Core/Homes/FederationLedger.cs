@@ -55,7 +55,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         command = command is FederationCommand.FailOverTopic failover ? MoveRules.WithoutOldEvidence(Image, failover) : command;
         var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = DataRegions.Check(Image, command, members.Decide(MirrorPolicy.Complete(Image, command)));
-        decision = GrantConflicts.Check(Image, command, decision);
+        decision = SharedCopyRules.Check(Image, command, GrantConflicts.Check(Image, command, decision));
         decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, decision), now);
         decision = Clients.ClientRules.WithFailover(Image, WriteGuards.GuardRules.Mark(Image, command, decision), now);
         decision = Drills.DrillRules.WithFailover(Image, decision);
@@ -88,6 +88,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         _ when MoveConflicts.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
         _ when Clients.ClientRules.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
         _ when MirrorPolicy.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
+        FederationCommand.NoteSharedCopy note => SharedCopyRules.Decide(Image, note),
         FederationCommand.OfTenantMove move => TenantMoveRules.Decide(Image, move, now),
         FederationCommand.JoinRegion join => Join(join),
         FederationCommand.CreateTopic create => Create(create, now),
@@ -157,8 +158,9 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.FormerMirrorChanged changed => MirrorRemovalRules.Apply(image, changed),
             FederationRecord.WriterRemoved removed => ActiveActiveRules.Apply(image, removed),
             FederationRecord.ClusterLostData lost => ClusterRules.Apply(image, lost),
-            FederationRecord.OfCluster cluster => ClusterRules.Apply(image, cluster),
-            FederationRecord.OfTenantMove move => TenantMoveRules.Apply(image, move),
+            FederationRecord.OfCluster cluster => SharedCopyRules.Follow(image, ClusterRules.Apply(image, cluster), record),
+            FederationRecord.SharedCopyNoted noted => SharedCopyRules.Apply(image, noted),
+            FederationRecord.OfTenantMove move => SharedCopyRules.Follow(image, TenantMoveRules.Apply(image, move), record),
             FederationRecord.TopicCreated created => image.WithTopic(TopicOf(created)),
             FederationRecord.HomeMade made => WithHome(image, made),
             FederationRecord.TopicLeaving leaving =>

@@ -14,6 +14,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(OldCopyGivenUp), "oldCopyGivenUp")]
     [JsonDerivedType(typeof(OldCopyDeleted), "oldCopyDeleted")]
     [JsonDerivedType(typeof(CopyTakenOver), "copyTakenOver")]
+    [JsonDerivedType(typeof(SharedCopyNoted), "sharedCopyNoted")]
     public abstract record OfTenantMove(string Tenant, string Region) : FederationRecord;
 
     /// <summary>A tenant is moving from its cluster to another one.</summary>
@@ -38,4 +39,8 @@ public abstract partial record FederationRecord
 
     /// <summary>The region has deleted an old copy.</summary>
     public sealed record OldCopyDeleted(string Tenant, string Region, long Number) : OfTenantMove(Tenant, Region);
+
+    /// <summary>A copy of a tenant's shared topic is new, has changed, or is deleted.</summary>
+    public sealed record SharedCopyNoted(string Tenant, string Region, Grants.SharedCopy Copy, bool IsDeleted)
+        : OfTenantMove(Tenant, Region);
 }

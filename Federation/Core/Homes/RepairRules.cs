@@ -84,6 +84,9 @@ public static class RepairRules
             case FederationCommand.NoteNewerEpoch newer when newer.TopicId == topic.HomeId && newer.FencingEpoch > topic.FencingEpoch && (topic.IsStartUnknown || !newer.IsBeforeStart):
                 return image.Regions.ContainsKey(newer.Home.Name) ? Follow(topic, newer, now) : Refuse(FederationError.Invalid, image.UnknownRegion(newer.Home.Name));
 
+            case FederationCommand.RaiseEpoch raise when raise.FencingEpoch == topic.FencingEpoch && topic.Move is null:
+                return Decided(topic, new FederationRecord.EpochRaised(tenant, name, topic.NextFencingEpoch, now.WallMs, raise.Cause));
+
             // A planned move is cancelled: the mirror may be its target, and could never catch up.
             case FederationCommand.NoteDiverged diverged when (diverged.TopicId, diverged.FencingEpoch) == (topic.HomeId, topic.FencingEpoch)
                 && topic.Replicas().Contains(diverged.Region) && topic.CutOf(diverged.Region) is null && !topic.IsPromoting:

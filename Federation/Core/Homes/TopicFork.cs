@@ -129,7 +129,7 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     internal static string OldNameOf(FederatedTopic topic, long fencingEpoch) => Named(topic, $".fork-{fencingEpoch}");
 
     /// <summary>If the topic's name is too long for the suffix, it is shortened.</summary>
-    private static string Named(FederatedTopic topic, string suffix)
+    internal static string Named(FederatedTopic topic, string suffix)
     {
         var room = Limits.MaxTopicNameChars - topic.Tenant.Name.Length - 1 - suffix.Length;
         return topic.Name[..Math.Min(topic.Name.Length, room)] + suffix;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
@@ -60,7 +61,30 @@ internal sealed class ClusterTopics(TenantId tenant, string cluster, ClusterKind
         result(topics);
     }
 
+    /// <summary>Like <see cref="ReadComplete"/>, for topics of any tenants, with their settings. Missing ones are left out.</summary>
+    public static All ReadNamed(string cluster, IReadOnlyList<string> names, Action<ClusterTopics> result)
+    {
+        return All.One(Run()) with { Cluster = cluster };
+
+        IEnumerable<RegionCall> Run()
+        {
+            var kind = new ReadKind();
+            yield return kind;
+            var topics = new ClusterTopics(default, cluster, kind.Result) { Names = names };
+            yield return topics.Read(withSettings: true);
+            topics.RequireLeaders();
+            result(topics);
+        }
+    }
+
     public ClusterKind Kind => kind;
+
+    /// <summary>The topics to read instead of the tenant's.</summary>
+    private IReadOnlyList<string>? Names { get; init; }
+
+    /// <summary>Forgets the topics that the cluster keeps for other tenants who read them. Moves neither judge nor delete those.</summary>
+    public void LeaveOutSharedCopies(FederationImage image) =>
+        Topics.Keys.Where(name => image.CopyOn(cluster, name) is not null).ToList().ForEach(name => Topics.Remove(name));
 
     public All Read(bool withSettings = false) => All.One(ReadAll(withSettings)) with { Cluster = cluster };
 
@@ -75,10 +99,12 @@ internal sealed class ClusterTopics(TenantId tenant, string cluster, ClusterKind
 
     private IEnumerable<RegionCall> ReadAll(bool withSettings)
     {
-        var list = new KafkaCall<MetadataRequest, MetadataResponse>(null, MetadataLookUp.OfAll(QualifiedName.PrefixOf(tenant)), MetadataVersion);
+        var request = Names is null ? MetadataLookUp.OfAll(QualifiedName.PrefixOf(tenant)) : MetadataLookUp.Of(Names);
+        var list = new KafkaCall<MetadataRequest, MetadataResponse>(null, request, MetadataVersion);
         yield return list;
         Brokers = list.Answer.Brokers.Count;
-        foreach (var topic in list.Answer.Topics.Where(topic => topic.Name is { } name && QualifiedName.IsOf(name, tenant)))
+        foreach (var topic in list.Answer.Topics.Where(topic => topic.Name is { } name
+            && (Names is null ? QualifiedName.IsOf(name, tenant) : topic.ErrorCode != (short)ErrorCode.UnknownTopicOrPartition)))
         {
             if (topic.ErrorCode != 0 || topic.Partitions.Count == 0)
             {

@@ -1,6 +1,7 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
@@ -28,6 +29,11 @@ internal sealed class GroupCopies(MoveRun run)
     /// </summary>
     public static bool CommitsHere(GroupSample group, FederationImage image) => group.Type != GroupType.Share
         && (group.Members.Count > 0 || group.Offsets.Keys.All(partition => image.Topics.GetValueOrDefault(partition.Topic) is null or { Mirrors.IsEmpty: true }));
+
+    /// <summary>Whether a group's partition belongs to another tenant.</summary>
+    public static bool IsShared(GroupSample group, TopicPartition partition) =>
+        QualifiedName.Parse(partition.Topic).Tenant is { Length: > 0 } owner && owner != QualifiedName.Parse(group.Name).Tenant
+        && TenantId.IsLegal(owner);
 
     public static long SumOf(GroupSample group) => group.Offsets.Values.Aggregate(0L, static (sum, committed) => unchecked(sum + committed.Offset));
 
@@ -72,7 +78,7 @@ internal sealed class GroupCopies(MoveRun run)
             var isShare = group?.Type == GroupType.Share;
 
             // A group with offsets for other topics is not the move's.
-            var isOutdated = copy is not null && copy.Offsets.Keys.All(partition => topics.ContainsKey(partition.Topic))
+            var isOutdated = copy is not null && copy.Offsets.Keys.All(at => topics.ContainsKey(at.Topic) || IsShared(copy, at))
                 && (!copy.Offsets.Keys.All(offsets.ContainsKey) || (offsets.Count > 0 && isShare != (copy.Type == GroupType.Share)));
             var missing = offsets.Where(offset => isOutdated || !Has(copy, group!, offset.Key))
                 .ToDictionary(static offset => offset.Key, at => IsMirrored(at.Key) ? at.Value : CommitMarks.Without(at.Value));
@@ -127,7 +133,8 @@ internal sealed class GroupCopies(MoveRun run)
         var image = run.Machine.Image;
         var runsElsewhere = image.BundleOfId(run.Tenant.Name, QualifiedName.Parse(group.Name).Name) is { } bundle
             && image.LogOf(bundle).Home != run.Machine.Region;
-        return run.Move.Topics.ContainsKey(partition.Topic) && !(runsElsewhere && IsMirrored(partition));
+        var isAttached = image.Attached(run.Tenant.Name, partition.Topic) is { } grant && image.Serves(grant, run.Machine.Region);
+        return (isAttached || run.Move.Topics.ContainsKey(partition.Topic)) && !(runsElsewhere && IsMirrored(partition));
     }
 
     private bool IsMirrored(TopicPartition partition) =>

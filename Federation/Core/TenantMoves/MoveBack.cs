@@ -33,7 +33,7 @@ internal sealed class MoveBack(MoveRun run)
     private OldCopy? Old => run.Machine.Image.MovesOf(run.Machine.Region, run.Tenant.Name)?.ContinuedCopy();
 
     /// <summary>Whether a topic of the target belongs to the old copy that the move continues.</summary>
-    public bool IsOld(SampledTopic? copy) => copy is not null && Old?.Has(copy) == true;
+    public bool IsOld(SampledTopic? copy) => copy is not null && Old?.Has(copy) == true && run.SharedCopyOf(copy.Name) is null;
 
     /// <summary>Null if the move has not borrowed the topic.</summary>
     public BorrowedTopic? Find(string name) => Old?.Topics.GetValueOrDefault(name) is { } entry && IsInMove(entry) ? entry.Borrowed : null;

@@ -83,6 +83,7 @@ internal static class MoveConflicts
         FederationCommand.DeleteTopic delete => WhyHeld(image, delete.Tenant, RegionsOf(image, delete.Tenant, delete.Name)),
         FederationCommand.RemoveMirror remove => WhyHeld(image, remove.Tenant, RegionsOf(image, remove.Tenant, remove.Name)),
         FederationCommand.MoveTopic move => WhyHeld(image, move.Tenant, RegionsOf(image, move.Tenant, move.Name)),
+        FederationCommand.RaiseEpoch raise => WhyHeld(image, raise.Tenant, RegionsOf(image, raise.Tenant, raise.Name)),
         FederationCommand.SettleFork settle => WhyHeld(image, settle.Tenant, image.Regions.Keys),
         FederationCommand.DeleteBundle delete => WhyHeld(image, delete.Tenant, image.Regions.Keys),
         FederationCommand.DeleteTenant delete => WhyMoving(image, delete.Tenant),

@@ -3,6 +3,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.ClusterCalls;
 using Federation.Core.Clusters;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
 using Federation.Core.RegionControl;
@@ -68,6 +69,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         var transactions = new ReadTransactions(tenant) { Cluster = From };
         yield return All.Calls([source.Read(withSettings: true), target.Read(), transactions, new ReadGroups(tenant) { Cluster = From }, new ReadGroups(tenant) { Cluster = to }]);
         source.RequireLeaders();
+        target.LeaveOutSharedCopies(machine.Image);
         _refusal = MoveConflicts.WhyNotMovable(machine.Image, Region, tenant, toKind.Result) ?? WhyNotCopied(source, target);
         if (_refusal is null)
         {
@@ -150,6 +152,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         Note(why is null && searches.Failure is not null,
             $"it is not checked that Apache Kafka can take all compacted topics: {searches.Failure?.Message}");
         Note(isToKafka, $"records are copied to {to}. {TimeWarning}");
+        target.LeaveOutSharedCopies(machine.Image);
         yield return All.One(old is null ? [] : CheckOldCopy(old, source, target, IsInTime));
     }
 
@@ -268,6 +271,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
             "Apache Kafka gives new copies new ids, and consumers no longer notice by leader epochs that a log was truncated");
         Note(source == ClusterKind.ApacheKafka, $"Apache Kafka cannot refuse clients that bypass the gateways. If they write to {From} after the switch, `fed status` reports it");
         Note(ids > 0, "a transactional producer may have to abort its first transaction after the switch, and then continues");
+        var shared = machine.Image.TopicsReadBy(tenant.Name, Region).Where(topic => machine.Image.IdOn(topic, Region, to) is null).ToList();
+        Note(shared.Count > 0, $"{to} also needs room for copies of shared topics: {Named(shared.Select(static one => one.ClusterName))}");
         var logs = machine.Image.BundlesOf(tenant.Name).Select(machine.Image.LogOf).Where(log => log.IsIn(Region)).ToList();
         Note(logs.Exists(log => log.Home == Region), "the producers of a bundle may be fenced, as when it moves between regions");
         _notes.AddRange(logs.Count > 0 && abilities.WhyNot(Guarantee.ConsistentCut) is { } noCut ? [noCut] : []);

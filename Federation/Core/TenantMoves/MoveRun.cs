@@ -1,3 +1,4 @@
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
@@ -40,6 +41,12 @@ internal sealed class MoveRun(RegionMachine machine, TenantId tenant, TenantMove
 
     /// <summary>The time for the switch has begun.</summary>
     public bool IsSwitching { get; set; }
+
+    /// <summary>The topics of others that the tenant reads.</summary>
+    public List<FederatedTopic> Attached => machine.Image.TopicsReadBy(tenant.Name, machine.Region);
+
+    /// <summary>The target's copy of one of the tenant's topics for its readers. The move continues it, and never deletes it.</summary>
+    public SharedCopy? SharedCopyOf(string topic) => machine.Image.CopyOn(To, topic);
 
     public ClusterTopics Source() => new(tenant, From, begun.SourceKind);
 

@@ -16,6 +16,7 @@ internal sealed class MoveWork(MoveRun run, long number)
     private readonly RegionMachine _machine = run.Machine;
     private volatile MoveProgress _progress = new(run.Tenant.Name, number);
     private Instant _nextAttempt;
+    private Instant? _sharedBehindSince;
     private TimeSpan _backoff = FirstBackoff;
 
     public MoveRun Run => run;
@@ -38,7 +39,8 @@ internal sealed class MoveWork(MoveRun run, long number)
     public IEnumerable<RegionCall> Copy(Action<bool> result)
     {
         var (source, target, began) = (run.Source(), run.Target(), _machine.Now);
-        yield return All.Calls([source.Read(withSettings: true), target.Read()]);
+        var shared = new SharedLogs(run);
+        yield return All.Calls([source.Read(withSettings: true), target.Read(), shared.ReadSource()]);
         source.RequireLeaders();
         var reading = _machine.Now - began;
         yield return All.One(Topics.Match(source, target));
@@ -63,7 +65,11 @@ internal sealed class MoveWork(MoveRun run, long number)
         var failed = logs.Find(static one => one.Status?.Error is not null);
         CopyProblem = MoveConflicts.WhyNoSwitch(_machine.Image, _machine.Region, run.Tenant, run.Move)
             ?? (failed.Status is null ? null : $"{failed.Name} is not copied: {failed.Status.Error}");
-        var isReady = CopyProblem is null && !isBehind && _machine.Now >= _nextAttempt;
+        yield return All.One(shared.AwaitTarget(TimeSpan.FromSeconds(1)));
+        var lacked = shared.WhyBehind();
+        _sharedBehindSince = lacked is null ? null : _sharedBehindSince ?? _machine.Now;
+        CopyProblem ??= _machine.Now - _sharedBehindSince >= CatchUpWatch.Patience ? lacked : null;
+        var isReady = CopyProblem is null && lacked is null && !isBehind && _machine.Now >= _nextAttempt;
         result(isReady);
 
         // Reading a tenant with many topics takes the clusters' time.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
@@ -58,7 +59,9 @@ public sealed class OldCopies
     /// group in which another schema registry elects its leader.
     /// </summary>
     internal static bool IsLeft(GroupSample group, OldCopy old, ClusterTopics present) => group.Offsets.Count > 0
-        ? group.Offsets.Keys.All(partition => old.Topics.TryGetValue(partition.Topic, out var moved) && (present.Topics.GetValueOrDefault(partition.Topic)?.Id ?? moved.SourceId) == moved.SourceId)
+        ? group.Offsets.Keys.Where(at => !GroupCopies.IsShared(group, at)).All(partition =>
+            old.Topics.TryGetValue(partition.Topic, out var moved)
+            && (present.Topics.GetValueOrDefault(partition.Topic)?.Id ?? moved.SourceId) == moved.SourceId)
         : old.Groups.ContainsKey(group.Name) && (old.Kind != ClusterKind.ApacheKafka || group.Members.All(static member => member.Assigned is not null));
 
     /// <summary>Whether a consumer has used a group of the old copy since the switch.</summary>
@@ -152,13 +155,16 @@ public sealed class OldCopies
         bool IsCurrent() => _machine.Image.MovesOf(_machine.Region, tenant.Name)?.OldCopies.Contains(old) == true;
 
         // Federation's brokers then refuse writes, so nothing is acknowledged between the comparison and the deletion.
-        yield return new All(old.Topics.Values.Where(topic => old.Kind == ClusterKind.Federation && !topic.IsMirror && !fenced.Contains(topic.SourceId)).Select(topic => Fence(topic, fenced)), AtOnce);
+        var homes = old.Topics.Values.Where(topic => old.Kind == ClusterKind.Federation && !topic.IsMirror
+            && !fenced.Contains(topic.SourceId) && _machine.Image.CopyOn(old.Cluster, topic.Name) is null);
+        yield return new All(homes.Select(topic => Fence(topic, fenced)), AtOnce);
 
         // A link that does not know of the switch would create its mirrors again. With an old copy of the ledger, this process could delete the topics after the tenant has returned.
         var processes = new AwaitLedger(_machine.Image.Version);
         yield return All.Calls(old.IsGivenUp ? [processes, new Execute(new FederationCommand.JoinRegion(_machine.Region))] : []);
         var (present, groups) = (new ClusterTopics(tenant, old.Cluster, old.Kind), new ReadGroups(tenant));
         yield return All.Calls([present.Read(), groups]);
+        present.LeaveOutSharedCopies(_machine.Image);
         present.RequireLeaders();
         var copies = present.Topics.Values.Where(old.Has).ToList();
         yield return All.One(last.Check(present, copies));

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy.Accounts;
@@ -21,6 +22,7 @@ internal sealed class StrayTopics
 
     private readonly RegionMachine _machine;
     private volatile ImmutableList<(TenantId Tenant, string Text)> _found = [];
+    private volatile ImmutableList<(string Cluster, string Topic)> _forks = [];
 
     public StrayTopics(RegionMachine machine)
     {
@@ -31,6 +33,9 @@ internal sealed class StrayTopics
     /// <summary>Thread-safe.</summary>
     public IEnumerable<(TenantId Tenant, string Text)> Found => _found;
 
+    /// <summary>The topics that <see cref="CopyFork"/> has created. The ledger does not know them either. Thread-safe.</summary>
+    public IEnumerable<(string Cluster, string Topic)> Forks => _forks;
+
     private static bool IsStray(FederationImage image, FederatedCluster cluster, string tenant) =>
         image.Tenants.Find(tenant) is { State: not TenantState.Deleted } && image.PlacementOf(cluster.Region, tenant) != cluster.Name
         && image.MoveOf(cluster.Region, tenant)?.To != cluster.Name && image.OldCopyOn(cluster, tenant) is null;
@@ -39,6 +44,7 @@ internal sealed class StrayTopics
     {
         // Other applications have topics on a cluster that is imported, or is about to be.
         var (before, found) = (_machine.Image, new List<(TenantId, string)>());
+        var forks = new List<(string, string)>();
         var clusters = before.HasSeveralClusters(_machine.Region) ? before.ClustersOf(_machine.Region) : [];
         foreach (var cluster in clusters.Where(static one => one.TakesTenants || one is { Owner: null, Kind: ClusterKind.Federation }))
         {
@@ -49,6 +55,9 @@ internal sealed class StrayTopics
             };
             yield return list;
             var names = list.Failure is null ? list.Answer.Topics.Select(static topic => topic.Name ?? "") : [];
+            forks.AddRange(names.Where(CopyFork.IsName).Select(name => (cluster.Name, name)));
+            names = names.Where(name =>
+                !CopyFork.IsName(name) && (before.CopyOn(cluster.Name, name) ?? _machine.Image.CopyOn(cluster.Name, name)) is null);
             foreach (var topics in names.GroupBy(static name => QualifiedName.Parse(name).Tenant))
             {
                 if (IsStray(before, cluster, topics.Key) && IsStray(_machine.Image, cluster, topics.Key))
@@ -61,8 +70,11 @@ internal sealed class StrayTopics
             }
         }
 
-        _found = [.. found];
+        (_found, _forks) = ([.. found], [.. forks]);
         yield return new Pause(ShortestPause);
-        yield return new Pause(Interval) { Until = image => !ReferenceEquals(image.Placements, before.Placements) };
+        yield return new Pause(Interval)
+        {
+            Until = image => image.Placements != before.Placements || image.SharedCopies != before.SharedCopies,
+        };
     }
 }

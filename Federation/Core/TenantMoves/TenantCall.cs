@@ -17,7 +17,15 @@ public static partial class TenantCall
     /// <summary>Mirrors these topics and their groups' offsets between two clusters from now on, and no others. The result is the progress of each partition.</summary>
     /// <param name="Name">The same for all calls about one move.</param>
     /// <param name="Topics">Their settings count where the source's topic has none of its own.</param>
-    public sealed record CopyTopics(string Name, string From, string To, IReadOnlyList<FederatedTopic> Topics) : RegionCall.Of<IReadOnlyList<PartitionMirrorStatus>>;
+    public sealed record CopyTopics(string Name, string From, string To, IReadOnlyList<FederatedTopic> Topics)
+        : RegionCall.Of<IReadOnlyList<PartitionMirrorStatus>>
+    {
+        /// <summary>The tenant that moves. Null for copies of shared topics, which get no groups, and only the source's settings.</summary>
+        internal TenantId? Tenant { get; init; }
+
+        /// <summary>Topics of others that both clusters have. Only the offsets of the tenant's groups are mirrored for them.</summary>
+        internal IReadOnlyList<FederatedTopic> Attached { get; init; } = [];
+    }
 
     /// <summary>Ends <see cref="CopyTopics"/>. Requests that were sent may still take effect.</summary>
     public sealed record StopCopying(string Name) : RegionCall.Of<object?>;

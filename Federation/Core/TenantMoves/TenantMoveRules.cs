@@ -1,5 +1,6 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Clusters;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Kernel;
 using Kernel.Ids;
@@ -46,7 +47,8 @@ public static class TenantMoveRules
             _ when image.PlacementOf(target.Region, tenant) == cluster => $"tenant {tenant} is already on cluster {cluster}",
             _ when image.OldCopyOn(target, tenant) is { IsGivenUp: false } old && !options.Replaces && !old.IsContinuedBy(options) =>
                 $"{cluster} still has the {old.Topics.Count} topic(s) that tenant {tenant} has left there. With --replace, they and their groups are deleted and copied again",
-            _ => MoveConflicts.WhyNotMovable(image, target.Region, new(tenant), target.Kind),
+            _ => MoveConflicts.WhyNotMovable(image, target.Region, new(tenant), target.Kind)
+                ?? image.TopicsReadBy(tenant, target.Region).Select(topic => SharedCopyRules.WhyNoCopy(target, topic)).FirstOrDefault(),
         };
         return why is null ? null : FederationReply.Refused(FederationError.Conflict, why);
     }

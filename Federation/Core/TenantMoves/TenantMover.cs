@@ -104,12 +104,14 @@ public sealed class TenantMover
         // The target may have changed since the command's own check.
         var present = run.Target();
         yield return present.Read();
+        present.LeaveOutSharedCopies(_machine.Image);
 
         // Brokers list the topics of a deleted copy until they have heard from their controller.
         for (var end = _machine.Now + (10 * RetryAfter); run.Options.Replaces && present.Topics.Count > 0 && _machine.Now < end;)
         {
             yield return run.Wait(RetryAfter);
             yield return (present = run.Target()).Read();
+            present.LeaveOutSharedCopies(_machine.Image);
         }
 
         var back = new MoveBack(run);

@@ -33,6 +33,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
     private Reading _first = null!;
     private Reading _last = null!;
     private ClusterTopics _target = null!;
+    private SharedLogs _shared = null!;
 
     public (MoveStep First, MoveStep Last) Steps =>
         run.Move.Phase == Switching ? (MoveStep.Promote, MoveStep.Promote) : (MoveStep.Mirror, MoveStep.Switch);
@@ -105,6 +106,9 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
     public IEnumerable<RegionCall> Drain()
     {
         (var source, _target) = (_last.Source, _last.Target);
+        yield return (_shared = new(run)).ReadSource();
+        yield return All.One(_shared.AwaitTarget(MaxPause));
+        yield return All.Calls(_shared.WhyBehind() is { } lacked ? [new Fail(lacked)] : []);
         run.Awaited = $"{run.To} does not have all topics";
         yield return All.One(work.Topics.Match(source, _target));
         while (run.Bug != MoveBug.CopyNotAwaited)
@@ -153,7 +157,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
             yield return new Fail($"{client} {run.From} directly. Connect it to the gateways, or stop it");
         }
 
-        var hasGroups = work.Groups.Differences(now.Groups.Result, now.Copies.Result).Count == 0;
+        var hasGroups = work.Groups.Differences(now.Groups.Result, now.Copies.Result).Count == 0 && _shared.WhyBehind() is null;
         result(new(written, hasGroups && IsSameLayout(before.Source, now.Source) && WhyUnequal(now.Source, now.Target) is null));
     }
 
@@ -190,7 +194,9 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
         run.Awaited = $"{run.From} has not described the tenant's groups";
         var (end, logs) = (run.Machine.Now + CommitWait, run.Source());
         yield return run.Wait(CommitWait < OpenFetches ? CommitWait : OpenFetches);
-        yield return logs.Read();
+        var shared = new SharedLogs(run);
+        yield return All.Calls([logs.Read(), shared.ReadSource()]);
+        shared.Source.Values.ToList().ForEach(topic => logs.Topics.Add(topic.Name, topic));
         bool HasCommitted(GroupSample group, TopicPartition partition) => logs.Topics.GetValueOrDefault(partition.Topic)?.Logs.ElementAtOrDefault(partition.Partition) is not { } log
             || (log.End >= 0 && Math.Max(log.Start, group.Offsets.GetValueOrDefault(partition).Offset) >= log.End);
 
@@ -291,6 +297,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
     {
         var (source, members) = (reading.Source.Topics.Values, MembersOf(reading.Groups.Result));
         var lower = source.SelectMany(topic => topic.Logs.Zip(reading.Target.Topics[topic.Name].Logs, static (log, copy) => log.LeaderEpoch - (long)copy.LeaderEpoch));
+        lower = lower.Concat(_shared.EpochDifferences);
         var sums = reading.Groups.Result.Where(static group => group.Name.Length <= TenantMoveLimits.MaxGroupChars).OrderByDescending(static group => group.Members.Count)
             .Take(TenantMoveLimits.MaxGroups).Select(static group => new MovedGroup(group.Name, GroupCopies.SumOf(group)));
         run.Members = CommitWait > TimeSpan.Zero ? members : [];

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
@@ -44,7 +45,8 @@ internal sealed class TopicCopies(MoveRun run, long number)
             _trial = defaults.Result[0];
         }
 
-        var wanted = source.Topics.Values.Select(EntryOf).OfType<MovedTopic>().ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
+        var wanted = source.Topics.Values.Select(EntryOf).Select(WithSharedCopy).OfType<MovedTopic>()
+            .ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
         var outdated = run.Move.Topics.Values.Where(topic => wanted.TryGetValue(topic.Name, out var same)
             ? !same.IsSameAs(topic) || (topic.KafkaId is { } id && target.Topics.GetValueOrDefault(topic.Name)?.Id != id) : run.Bug != MoveBug.DeletedTopicKept).ToList();
         var unwanted = target.Topics.Values.Where(copy => IsOwn(copy) && (outdated.Exists(topic => topic.Name == copy.Name) || !IsKnown(copy))).ToList();
@@ -61,7 +63,9 @@ internal sealed class TopicCopies(MoveRun run, long number)
             .Where(topic => !run.Move.Topics.ContainsKey(topic.Name) && !_back.IsOld(target.Topics.GetValueOrDefault(topic.Name))).ToList();
         if (added.Count > 0)
         {
-            yield return added.Find(topic => target.Topics.GetValueOrDefault(topic.Name) is { } other && !unwanted.Contains(other)) is { } taken
+            bool IsTaken(MovedTopic topic) => target.Topics.GetValueOrDefault(topic.Name) is { } other && !unwanted.Contains(other)
+                && run.SharedCopyOf(topic.Name) is null;
+            yield return added.Find(IsTaken) is { } taken
                 ? new Fail($"{run.To} has another topic {MovePlan.NamedOn(run.Machine.Image, run.To, [taken.Name])}, which is left unchanged. Save its records, and delete it on that cluster")
                 : run.Note(MoveNotes.None with { Topics = added });
         }
@@ -75,7 +79,10 @@ internal sealed class TopicCopies(MoveRun run, long number)
     /// <summary>Has the mirror run, and reads its progress.</summary>
     public IEnumerable<RegionCall> Follow()
     {
-        var copy = new CopyTopics(Name, run.From, run.To, _topics);
+        var (copy, image) = (new CopyTopics(Name, run.From, run.To, _topics) { Tenant = run.Tenant }, run.Machine.Image);
+        var attached = run.Attached.Where(topic => image.IsReadableOn(topic, Region, run.From) && image.IsReadableOn(topic, Region, run.To))
+            .Select(topic => image.Between(topic, Region, copy));
+        copy = copy with { Attached = [.. attached] };
         yield return copy;
         Status = copy.Result.ToDictionary(static status => (status.Topic, status.Partition));
     }
@@ -169,10 +176,22 @@ internal sealed class TopicCopies(MoveRun run, long number)
         : MoveConflicts.IsChanging(known, Region) || known.IdIn(Region) != sample.Id ? null
         : new(sample.Name, sample.Id, known.HomeId!.Value, known.FencingEpoch, known.Home != Region);
 
+    /// <summary>If the target has the topic for its readers, the move waits until that copy follows the source.</summary>
+    private MovedTopic? WithSharedCopy(MovedTopic? entry)
+    {
+        if (entry is null || run.SharedCopyOf(entry.Name) is not { } copy)
+        {
+            return entry;
+        }
+
+        var isUsable = copy.State == SharedCopyState.Ready && run.Machine.Image.IsCurrent(copy, Region);
+        return isUsable ? entry with { KafkaId = copy.KafkaId } : null;
+    }
+
     /// <summary>Only the federation creates topics on its own brokers. On Apache Kafka, a copy whose id the ledger has not got yet has never had a record.</summary>
-    private bool IsOwn(SampledTopic copy) => !run.IsToKafka
+    private bool IsOwn(SampledTopic copy) => run.SharedCopyOf(copy.Name) is null && (!run.IsToKafka
         || (!_back.IsOld(copy) && run.Move.Topics.TryGetValue(copy.Name, out var entry)
-            && (entry.KafkaId is { } id ? id == copy.Id : copy is { IsComplete: true, EndSum: 0 }));
+            && (entry.KafkaId is { } id ? id == copy.Id : copy is { IsComplete: true, EndSum: 0 })));
 
     /// <summary>Mirrors have the defaults of their homes, so the topics of one cluster can have different ones.</summary>
     private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) =>
@@ -233,6 +252,11 @@ internal sealed class TopicCopies(MoveRun run, long number)
         var home = entry.IsMirror ? run.Machine.Image.Topics.GetValueOrDefault(entry.Name)?.Home ?? Region : Region;
         var (name, kept) = (QualifiedName.Parse(entry.Name).Name, DefaultsOf(sample));
         var topic = new FederatedTopic(run.Tenant, name, sample.Logs.Length, home, [], entry.FencingEpoch, kept) { HomeId = entry.Id };
+        if (run.SharedCopyOf(entry.Name) is { } shared && run.Machine.Image.TopicOf(shared) is { } known)
+        {
+            topic = topic with { IsRebuilt = run.Machine.Image.IsRebuiltIn(known, Region) };
+        }
+
         topic = entry.SourceId == entry.Id ? topic : topic.WithKafkaReplica(new(Name), new(new(Name), entry.SourceId, IsFilling: false));
         return entry.KafkaId is { } id ? topic.WithKafkaReplica(Region, new(Region, id, IsFilling: false)) : topic;
     }

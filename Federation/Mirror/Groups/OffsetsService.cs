@@ -272,7 +272,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         var bytes = 0;
 
         // A group that is hidden from the cluster's owner may read its topics.
-        var prefix = log.Cluster.ImportedTenant is { } owner ? QualifiedName.PrefixOf(owner) : "";
+        var prefix = (options.GroupsOf() ?? log.Cluster.ImportedTenant) is { } owner ? QualifiedName.PrefixOf(owner) : "";
         commits = commits.Where(commit => commit.Group.StartsWith(prefix, StringComparison.Ordinal));
         foreach (var commit in CommitRules.ForPresentTopics(commits, options.View.Image).Select(OffsetsMessages.ToMessage))
         {

@@ -55,7 +55,10 @@ internal sealed class ClusterPart : IRegionPart
             context.Logger("homes"), hasEmptyDisk: roles.Any(static role => !BrokerNode.HasLogs(role.DataFolder)));
 
         // It sees all topics: a cluster that a tenant is moved to must not compact them before other regions have their records.
-        var cleanable = new CleanableEnds(context.Region, region.Ledger, cluster, context.Federation.Peers.Find, context.Clock);
+        var cleanable = new CleanableEnds(context.Region, region.Ledger, cluster, context.Federation.Peers.Find, context.Clock)
+        {
+            Copies = new(region.Clusters, region.Ledger, context.Clock),
+        };
         var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd })
             .Select(options => options with { AwaitsOffsets = check.AwaitsOffsets, CleanableEnd = cleanable.Of, Tiering = tiering })
             .Select(options => BrokerNode.StartAsync(options, cancel)).ToList();

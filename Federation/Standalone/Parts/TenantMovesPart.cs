@@ -4,6 +4,7 @@ using Federation.Control.TenantMoves;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.TenantMoves;
 using Federation.Mirror;
 using Federation.Standalone.Regions;
 using Hosting;
@@ -31,13 +32,19 @@ internal sealed class TenantMovesPart : IRegionPart
 
     private sealed class Running(ClusterMirror mirror) : IClusterMirror
     {
-        private IReadOnlyList<FederatedTopic>? _topics;
+        private TenantCall.CopyTopics? _last;
 
         public IReadOnlyList<PartitionMirrorStatus> Follow(IReadOnlyList<FederatedTopic> topics)
         {
-            if (!ReferenceEquals(topics, _topics))
+            mirror.SetTopics(topics);
+            return mirror.Status();
+        }
+
+        public IReadOnlyList<PartitionMirrorStatus> Follow(TenantCall.CopyTopics copy)
+        {
+            if (!ReferenceEquals(copy.Topics, _last?.Topics) || copy.Attached.Count + _last.Attached.Count > 0)
             {
-                mirror.SetTopics(_topics = topics);
+                mirror.SetTopics(_last = copy);
             }
 
             return mirror.Status();

@@ -1,0 +1,98 @@
+using Federation.Core.Grants;
+using Federation.Core.Homes;
+using Kernel.Ids;
+using static Federation.Core.Homes.FederationCommand;
+
+namespace Tests.Unit.Grants;
+
+/// <summary>Tenant shop is on eu. Its reader bank is on Apache Kafka, which has a copy of orders.</summary>
+public sealed class SharedCopyRulesTests
+{
+    private static readonly RegionId Eu = new("eu");
+    private static readonly Guid HomeId = Guid.NewGuid();
+    private static readonly Guid KafkaId = Guid.NewGuid();
+
+    private FederationImage _image = FederationImage.Empty;
+
+    public SharedCopyRulesTests() => Accept(
+        new JoinRegion(Eu), new CreateTenant("shop", [], null), new CreateTenant("bank", [], null),
+        new AddCluster("kafka", "eu", ClusterKind.ApacheKafka, "second", ["broker:9092"], null), new PlaceTenant("bank", "kafka"),
+        new CreateTopic("shop", "orders", 1, "eu", [], new Dictionary<string, string>()), new NoteHome("shop", "orders", HomeId),
+        new GrantTopic("shop", "orders", "bank"), new AttachTopic("bank", "shop", "orders", "input"),
+        Note(new("kafka", "shop.orders", HomeId, IsOnKafka: true)
+        {
+            KafkaId = KafkaId, State = SharedCopyState.Ready, FencingEpoch = 1, Source = "eu",
+        }));
+
+    private FederatedTopic Orders => _image.Topics["shop.orders"];
+
+    private SharedCopy Copy => Assert.Single(_image.SharedCopies.Values);
+
+    [Fact]
+    public void A_new_epoch_stops_the_link_and_a_failover_also_the_readers()
+    {
+        Assert.True(_image.IsCurrent(Copy, Eu));
+        Accept(new RaiseEpoch("shop", "orders", 1, "a test"), new RaiseEpoch("shop", "orders", 1, "a repetition"));
+        Assert.Equal((2, false, true), (Orders.FencingEpoch, _image.IsCurrent(Copy, Eu), _image.IsReadableOn(Orders, Eu, "kafka")));
+        Assert.False(_image.IsReadableOn(Orders with { LastFailover = 2 }, Eu, "kafka"));
+        Assert.False(_image.IsReadableOn(Orders with { HomeId = Guid.NewGuid() }, Eu, "kafka"));
+    }
+
+    [Fact]
+    public void Copy_and_replica_exchange_their_roles_and_a_late_note_cannot_delete_the_replica()
+    {
+        var late = Note(Copy with { State = SharedCopyState.Deleting });
+        Accept(new TakeOverCopy("shop", "kafka", ClusterKind.ApacheKafka));
+        Assert.Empty(_image.SharedCopies);
+        Assert.Equal(KafkaId, Orders.IdIn(Eu));
+        Refuse(late, "has changed");
+
+        Accept(new PlaceTenant("shop", "eu"));
+        Assert.Equal((KafkaId, false), (_image.IdOn(Orders, Eu, "kafka"), _image.IsCurrent(Copy, Eu)));
+        Refuse(late, "has changed");
+    }
+
+    [Fact]
+    public void Saved_offsets_stay_until_the_copy_is_ready()
+    {
+        SavedOffset first = new("bank.a", IsShare: false, 0, 7, null), second = first with { Group = "bank.b" };
+        Accept(Note(Copy with { State = SharedCopyState.Filling, Offsets = [first, second] }));
+        Accept(Note(Copy with { State = SharedCopyState.Creating, Offsets = [first with { Offset = 5 }] }));
+        Assert.Equal([5L, 7L], Copy.Offsets.Select(static saved => saved.Offset));
+        Accept(Note(Copy with { State = SharedCopyState.Ready, Offsets = [] }));
+        Assert.Empty(Copy.Offsets);
+    }
+
+    [Fact]
+    public void A_cluster_is_removed_after_its_copies_unless_it_is_lost()
+    {
+        Accept(new PlaceTenant("bank", "eu"));
+        Refuse(new RemoveCluster("kafka"), "copy of the shared topic shop.orders");
+        Accept(new RemoveCluster("kafka") { AcceptsLoss = true });
+        Assert.Empty(_image.SharedCopies);
+    }
+
+    [Fact]
+    public void A_reader_cannot_use_its_imported_cluster()
+    {
+        Accept(new PlaceTenant("bank", "eu"));
+        _image = _image with { Clusters = _image.Clusters.SetItem("kafka", _image.Clusters["kafka"] with { Owner = "bank" }) };
+        Refuse(new BeginTenantMove("bank", "kafka", default, default, new()), "cannot have the shared topic shop/orders");
+        Accept(new DetachTopic("bank", "input"), new PlaceTenant("bank", "kafka"));
+        Refuse(new AttachTopic("bank", "shop", "orders", "input"), "cannot have the shared topic shop/orders");
+    }
+
+    private static NoteSharedCopy Note(SharedCopy copy) => new("shop", Eu, copy, IsDeleted: false);
+
+    private void Accept(params FederationCommand[] commands)
+    {
+        foreach (var command in commands)
+        {
+            (var reply, _image) = FederationLedger.Simulate(_image, command, default);
+            Assert.Null(reply.Message);
+        }
+    }
+
+    private void Refuse(FederationCommand command, string why) =>
+        Assert.Contains(why, FederationLedger.Preview(_image, command, default).Message, StringComparison.Ordinal);
+}

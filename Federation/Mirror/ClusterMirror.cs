@@ -134,7 +134,9 @@ public sealed class ClusterMirror : IAsyncDisposable
     /// <summary>The topics, as an image of a federation with the two clusters as its regions.</summary>
     private sealed class TopicList : IFederationView
     {
-        private volatile Listed _state = new(FederationImage.Empty, []);
+        // Without accounts, no group needs a grant here.
+        private volatile Listed _state =
+            new(FederationImage.Empty with { Tenants = new() { Tenants = FederationImage.Empty.Tenants.Tenants.Clear() } }, []);
 
         // The owner tells the readers itself.
         public event Action? Changed

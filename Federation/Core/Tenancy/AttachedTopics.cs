@@ -58,12 +58,13 @@ internal sealed class AttachedTopics
     /// <summary>A reader's topics according to the whole ledger.</summary>
     public static AttachedTopics Of(FederationImage image, string reader, RegionId region)
     {
-        var topics = new List<AttachedTopic>();
+        var (topics, cluster) = (new List<AttachedTopic>(), image.PlacementOf(region, reader));
         foreach (var grant in image.GrantsTo(reader).Where(static grant => grant.Alias is not null))
         {
             var topic = image.Serves(grant, region) ? image.Topics.GetValueOrDefault(grant.ClusterName) : null;
-            var id = image.NeedsCopy(grant, region) ? topic?.HomeId : topic?.IdIn(region);
-            topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null));
+            var id = topic is null ? null : image.IdOn(topic, region, cluster);
+            var isPaused = topic is not null && !image.IsReadableOn(topic, region, cluster);
+            topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null) { IsPaused = isPaused });
         }
 
         return topics.Count == 0 ? None : new(topics);

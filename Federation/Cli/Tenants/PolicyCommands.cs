@@ -14,7 +14,7 @@ internal static class PolicyCommands
         var rules = new Argument<string[]>("RULE")
         {
             Description = "acks=all idempotence=required max-batch=1MB max-record=100KB max-retention=7d topic-names=orders-*,billing-* "
-                + "value-schema=registered mirrors=us data-regions=eu; none removes a rule",
+                + "value-schema=registered mirrors=us data-regions=eu sharing=off; none removes a rule",
             Arity = ArgumentArity.OneOrMore,
         };
         return new Command("set", "Sets rules") { who, rules }.Does(async (client, parsed, format, cancel) =>

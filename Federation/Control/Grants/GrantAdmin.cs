@@ -19,8 +19,6 @@ internal sealed record GrantOutcome(GrantResource Grant, string? Unfinished = nu
 /// </summary>
 internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, ControlOptions options)
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-
     /// <param name="region">Chooses among topics that clients have created with the same name.</param>
     public async Task<GrantOutcome> GrantAsync(string owner, string topic, string reader, string? region, CancellationToken cancel)
     {
@@ -51,9 +49,7 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
         await PlanAttachAsync(ledger.Image, reader, owner, topic, alias, cancel).ConfigureAwait(false);
         await ExecuteAsync(new FederationCommand.AttachTopic(reader, owner, topic, alias), cancel).ConfigureAwait(false);
         var grant = Find(owner, topic, reader);
-        var copies = GrantResources.RegionsOf(ledger.Image, grant).Where(region => ledger.Image.NeedsCopy(grant, region)).ToList();
-        var areThere = await Task.WhenAll(copies.Select(region => AwaitCopyAsync(grant, region, cancel))).ConfigureAwait(false);
-        var late = string.Join(", ", copies.Where((_, at) => !areThere[at]));
+        var late = string.Join(", ", await AwaitCopiesAsync(grant, cancel).ConfigureAwait(false));
         var described = DescribeForReader(grant);
         List<string> warnings = [.. await new SchemaConflicts(options).WarningsAsync(ledger.Image, grant, cancel).ConfigureAwait(false)];
         if (described.Regions is [])
@@ -63,7 +59,7 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
 
         return new(
             described with { Warnings = warnings is [] ? null : [.. warnings] },
-            late is "" ? null : $"the cluster of {reader} in {late} has no mirror of the topic yet; the federation continues by itself");
+            late is "" ? null : $"the cluster of {reader} in {late} has not mirrored the topic yet; consumers there wait for that");
     }
 
     public async Task<GrantOutcome> DetachAsync(string reader, string alias, CancellationToken cancel)
@@ -159,21 +155,15 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
     private TopicGrant Find(string owner, string topic, string reader) => ledger.Image.GrantOf(reader, QualifiedName.Of(owner, topic))
         ?? throw RefusedException.Conflict($"the grant of {owner}/{topic} to {reader} has just ended");
 
-    /// <summary>Whether the reader's cluster has leaders for the topic's partitions in time.</summary>
-    private async Task<bool> AwaitCopyAsync(TopicGrant grant, RegionId region, CancellationToken cancel)
+    /// <summary>Waits for the mirrors on the reader's clusters. Returns the regions in which they are not ready in time.</summary>
+    private async Task<RegionId[]> AwaitCopiesAsync(TopicGrant grant, CancellationToken cancel)
     {
-        var read = new GroupCall.ReadLogs([grant.ClusterName]) { Reader = grant.Reader };
-        for (var end = options.Clock.Monotonic + options.Patience; options.Clock.Monotonic < end;)
-        {
-            var logs = (await control.GroupRegions.CallAsync(region, read, cancel).ConfigureAwait(false)).Logs;
-            if (logs.Count > 0 && logs.All(static log => log.Bounds is not null))
-            {
-                return true;
-            }
+        RegionId[] Waiting(FederationImage image) =>
+            Array.FindAll(GrantResources.RegionsOf(image, grant), region => GrantResources.IsPaused(image, grant, region));
 
-            await Task.Delay(PollInterval, options.Clock.Provider, cancel).ConfigureAwait(false);
-        }
-
-        return false;
+        using var late = new CancellationTokenSource(options.Patience, options.Clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        await ledger.UntilAsync(image => Waiting(image) is [], both.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Waiting(ledger.Image);
     }
 }

@@ -28,6 +28,10 @@ internal static class GrantResources
             ? [.. topic.Mirrors.Prepend(topic.Home).Where(region => image.Serves(grant with { Alias = grant.Topic }, region))]
             : [];
 
+    /// <summary>Whether the mirror on the reader's cluster is still filled, or has to be compared after a failover.</summary>
+    public static bool IsPaused(FederationImage image, TopicGrant grant, RegionId region) => image.NeedsCopy(grant, region)
+        && !image.IsReadableOn(image.Topics[grant.ClusterName], region, image.PlacementOf(region, grant.Reader));
+
     public static GrantResource Describe(FederationImage image, TopicGrant grant)
     {
         string[] regions = [.. RegionsOf(image, grant).Select(static region => region.Name)];

@@ -101,6 +101,13 @@ internal sealed class GroupRegions(IControlLedger ledger, ControlOptions options
         var image = Image;
         var topics = names.Where(name => !Aliases.IsAbsent(image, tenant, name, region))
             .Select(name => image.AttachedAs(tenant, name)?.ClusterName ?? ClusterNameOf(tenant, name)).ToList();
+        var grants = topics.Select(topic => image.Attached(tenant, topic)).OfType<TopicGrant>();
+        if (grants.FirstOrDefault(grant => GrantResources.IsPaused(image, grant, region)) is { } paused)
+        {
+            // Its end is not the topic's, so a reset would choose a wrong offset.
+            throw RefusedException.Unavailable($"the mirror of {paused.Alias} in {region} is catching up; try again later");
+        }
+
         var read = new GroupCall.ReadLogs(topics, timeMs) { Reader = topics.All(one => QualifiedName.IsOf(one, tenant)) ? null : tenant };
         var logs = topics is [] ? [] : (await AskAsync(region, read, cancel).ConfigureAwait(false)).Logs;
         return logs.GroupBy(static log => log.Partition.Topic)

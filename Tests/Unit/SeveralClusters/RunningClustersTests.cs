@@ -14,6 +14,30 @@ namespace Tests.Unit.SeveralClusters;
 public sealed class RunningClustersTests(RunningClusters regions) : IClassFixture<RunningClusters>
 {
     [Fact]
+    public async Task Operators_see_the_groups_of_a_reader_on_another_cluster()
+    {
+        var (owner, reader) = (await regions.NewTenantAsync("giver", "eu,us"), await regions.NewTenantAsync("taker", "eu-2,us"));
+        await regions.OutputAsync("topic create orders --tenant giver --home eu");
+        using var producer = Producer(owner);
+        await Task.WhenAll("abc".Select(value => producer.ProduceAsync("orders", new() { Value = $"{value}" })));
+        await regions.OutputAsync("topic grant orders --tenant giver --to taker");
+        await regions.OutputAsync("topic attach giver/orders --tenant taker --as in");
+
+        await regions.OutputAsync("group reset g --tenant taker --create --topic in --to-offset 1");
+        Assert.Matches("giver orders taker attached in eu 1 2 ", await regions.OutputAsync("topic grants --tenant giver"));
+        using var consumer = new ConsumerBuilder<Null, string>(new ConsumerConfig(reader) { GroupId = "g", EnableAutoCommit = false })
+            .SetLogHandler(static (_, _) => { }).Build();
+        consumer.Subscribe("in");
+        Assert.Equal("b", (await Task.Run(() => consumer.Consume(TimeSpan.FromMinutes(1)))).Message.Value);
+        Assert.Matches(" in:0 ", await regions.OutputAsync("group describe g --tenant taker --members"));
+        await Wait.UntilAsync(async () => (await MetricsAsync()).Contains("tenant=\"taker\",group=\"g\"} 2\n", StringComparison.Ordinal));
+        consumer.Close();
+
+        await regions.OutputAsync("tenant delete taker --yes");
+        await regions.OutputAsync("tenant delete giver --yes");
+    }
+
+    [Fact]
     public async Task A_tenant_has_its_topics_groups_and_schemas_on_its_cluster_until_it_is_deleted()
     {
         var config = await regions.NewTenantAsync("acme", "eu-2,us");

@@ -111,6 +111,8 @@ public sealed class FormTests
     [Theory]
     [InlineData("clusters", "clusters/clean-up?tenant=us&cluster=us")]
     [InlineData("clusters", "clusters/cancel-tenant-move?tenant=us&cluster=us")]
+    [InlineData("shared-topics", "topics/revoke?tenant=us&topic=us&reader=us")]
+    [InlineData("shared-topics", "topics/detach?tenant=us&topic=us")]
     [InlineData("regions", "regions/forget?region=us&node=us")]
     [InlineData("bundle?tenant=acme&bundle=b", "bundles/remove-mirror?tenant=acme&bundle=b&region=us")]
     [InlineData("tenant?tenant=acme&tab=clients", "tenants/switch-back?tenant=acme&principal=us&from=us")]

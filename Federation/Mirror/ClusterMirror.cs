@@ -134,7 +134,7 @@ public sealed class ClusterMirror : IAsyncDisposable
     /// <summary>The topics, as an image of a federation with the two clusters as its regions.</summary>
     private sealed class TopicList : IFederationView
     {
-        // Without accounts, no group needs a grant here.
+        // Without accounts, no group needs a grant for its offsets to be copied.
         private volatile Listed _state =
             new(FederationImage.Empty with { Tenants = new() { Tenants = FederationImage.Empty.Tenants.Tenants.Clear() } }, []);
 

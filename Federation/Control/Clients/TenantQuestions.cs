@@ -3,7 +3,9 @@ using Federation.Control.Groups;
 using Federation.Control.Regions;
 using Federation.Core.Clients;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Kernel.Ids;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Control.Clients;
 
@@ -21,13 +23,29 @@ internal static class TenantQuestions
             var occupied = groups.Where(static group => group.Members.Count > 0)
                 .ToDictionary(static group => group.Name, static group => group.Members.Any(MayRead));
             unreadable.Keys.ToList().ForEach(group => occupied[group] = true);
+            List<string> attached = [.. from grant in cluster.Image.GrantsTo(tenant) where grant.Alias != null select grant.ClusterName];
             return new TenantFacts(
                 occupied,
                 metadata.Topics.Where(topic => IsOwn(topic.Name)).ToDictionary(
                     static topic => topic.Name!,
-                    static topic => topic.Partitions.Select(static p => p.LeaderEpoch).DefaultIfEmpty().Min()));
+                    static topic => topic.Partitions.Select(static p => p.LeaderEpoch).DefaultIfEmpty().Min()))
+            {
+                Attached = attached.Count == 0 ? null : await ReadAttachedAsync(calls, attached, end).ConfigureAwait(false),
+            };
         },
         cancel);
+
+    private static async Task<Dictionary<string, AttachedLog>> ReadAttachedAsync(
+        ClusterClient calls, List<string> topics, CancellationToken cancel)
+    {
+        var layout = await calls.LayoutAsync(topics, cancel).ConfigureAwait(false);
+        var ends = await new ClusterLogs(calls, layout).OffsetsAsync(layout.Partitions, ClusterLogs.Latest, cancel).ConfigureAwait(false);
+        return new(
+            from topic in layout.Topics
+            let offsets = topic.Partitions.Select((_, index) => ends.GetValueOrDefault(new(topic.Name!, index), -1)).ToList()
+            where offsets.Count > 0 && !offsets.Contains(-1)
+            select KeyValuePair.Create(topic.Name!, new AttachedLog(topic.Partitions.Min(static one => one.LeaderEpoch), offsets)));
+    }
 
     /// <summary>With the consumer protocol, a member without partitions has nothing to give up, and so never asks to leave.</summary>
     private static bool MayRead(GroupMember member) => member is not { Type: GroupType.Consumer, Assigned: null or [] };

@@ -1,5 +1,6 @@
 using Federation.Control.Grants;
 using Federation.Core.Consumers;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel;
@@ -86,7 +87,7 @@ internal static class GroupResources
             new(Aliases.Resolve(image, group.Tenant, at.Topic), at.Partition),
             at.LogEnd < 0 ? at.Offset : Math.Min(at.Offset, at.LogEnd),
             HasMembers: place.Members > 0,
-            IsShare: place.Details?.Type == NameOf(GroupType.Share))))),
+            IsShare: place.Details?.Type == NameOf(GroupType.Share)) { Reader = image.AttachedAs(group.Tenant, at.Topic)?.Reader }))),
     ];
 
     /// <summary>The lag of several partitions.</summary>

@@ -4,7 +4,9 @@ using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Control.Topics.Inventory;
 using Federation.Core.Bundles;
+using Federation.Core.Clients;
 using Federation.Core.Connections;
+using Federation.Core.Grants;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
@@ -105,6 +107,7 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             .Where(group => image.BundleOfId(group.Tenant, group.Name) is not { } bundle || !image.LogOf(bundle).HasCut())
             .SelectMany(static group => group.Regions.SelectMany(static place => place.Positions).Select(static at => at.Topic).Distinct().Select(topic => (Topic: topic, Group: group)))
             .ToLookup(static read => (read.Group.Tenant, read.Topic), static read => read.Group);
+        var shared = SharedTopicsIn(image, lost, to).Where(one => IsLost(one.Reader)).ToList();
         return (null, new(
             lost.Name,
             [
@@ -113,15 +116,36 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
                     .Select(one => one with { Records = counts[(one.Tenant, one.Topic)].FirstOrDefault() ?? one.Records }),
                 .. atRisk,
             ],
-            [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, followed[(forecast.Topic.Tenant.Name, forecast.Topic.Name)]))],
+            [
+                .. topics.SelectMany(one =>
+                    Repeating(one.Topic, one.To, one.Replicas, lost, followed[(one.Topic.Tenant.Name, one.Topic.Name)])),
+                .. shared.SelectMany(one => Repeating(one.Topic, one.To, [], lost, followed[(one.Reader, one.Topic.Name)])),
+            ],
             [.. Describe(clients ?? [], applications ?? [], keepsGateways: cluster is not null)],
             [
                 .. unknown, .. cuts,
+                .. shared.Where(static one => one.To is null).Select(static one =>
+                    $"where tenant {one.Reader} would read the shared topic {one.Topic.Name}: its clients' next region has no mirror"),
                 .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them"),
             ])
         {
             Applications = applications,
         });
+    }
+
+    /// <summary>The shared topics of a region, under their aliases, each with the region in which its reader would continue.</summary>
+    internal static IEnumerable<(string Reader, FederatedTopic Topic, RegionId? To)> SharedTopicsIn(
+        FederationImage image, RegionId lost, string? to)
+    {
+        foreach (var grants in image.AllGrants().Where(grant => image.Serves(grant, lost)).GroupBy(static grant => grant.Reader))
+        {
+            var target = to ?? RegionWishes.TargetOf(image, grants.Key, principal: null, lost.Name);
+            foreach (var grant in grants)
+            {
+                RegionId? next = target is not null && image.Serves(grant, new(target)) ? new RegionId(target) : null;
+                yield return (grant.Reader, image.Topics[grant.ClusterName] with { Name = grant.Alias! }, next);
+            }
+        }
     }
 
     private async Task<GroupList> GroupsAsync(Audience audience, bool acceptsRecent, CancellationToken cancel)

@@ -30,11 +30,12 @@ public sealed class StartCheck : IAsyncDisposable
         Func<IReadOnlyList<Guid>, CancellationToken, Task> skipLeaderEpochs,
         Clock clock,
         ILogger logger)
-        : this(region, ledger, cluster, peerOf, skipLeaderEpochs, clock, logger, hasEmptyDisk: false)
+        : this(region, ledger, cluster, peerOf, skipLeaderEpochs, clock, logger, hasEmptyDisk: false, whole: ledger)
     {
     }
 
     /// <summary>The same for brokers that may have no logs yet.</summary>
+    /// <param name="whole">The ledger with the tenants of all clusters.</param>
     public StartCheck(
         RegionId region,
         IControlLedger ledger,
@@ -43,12 +44,13 @@ public sealed class StartCheck : IAsyncDisposable
         Func<IReadOnlyList<Guid>, CancellationToken, Task> skipLeaderEpochs,
         Clock clock,
         ILogger logger,
-        bool hasEmptyDisk)
+        bool hasEmptyDisk,
+        IControlLedger whole)
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _checks = new(machine, ledger.Image);
         _ends = new(machine, ledger.Image, _checks.IsHeld);
-        _groups = new(machine, ledger.Image, _checks.IsHeld, hasEmptyDisk);
+        _groups = new(machine, ledger.Image, _checks.IsHeld, hasEmptyDisk, () => whole.Image);
         var effects = new RegionEffects(ledger, clock)
         {
             Cluster = cluster, Mirrors = new PeerMirrors(peerOf), PeerOf = peerOf, SkipLeaderEpochs = skipLeaderEpochs, Logger = logger,

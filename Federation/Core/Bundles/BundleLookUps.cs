@@ -1,3 +1,4 @@
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Kernel.Ids;
 
@@ -65,6 +66,16 @@ public static class BundleLookUps
         string[] mirrors = [.. log.Mirrors.Select(static mirror => mirror.Name)];
         return new(bundle.Tenant.Name, topic, partitions, log.Home.Name, mirrors, new Dictionary<string, string>()) { ExistsInHome = true };
     }
+
+    /// <summary>
+    /// Why a group cannot commit offsets for some topics in a transaction; null if it can. A shared topic fails over apart from its
+    /// reader's bundle, so the group could keep the offsets of transactions that the cut removes, and skip their input.
+    /// </summary>
+    internal static string? WhyNoTransaction(this FederationImage image, string tenant, string group, IEnumerable<string> topics) =>
+        image.BundleOfId(tenant, group) is { } bundle && topics.FirstOrDefault(name => image.AttachedAs(tenant, name) != null) is { } alias
+            ? $"Transactions of bundle {bundle.Name} cannot commit offsets for the shared topic '{alias}', which does not fail over with "
+                + $"it. Use a group and a transactional id that do not begin with '{bundle.Prefix}'."
+            : null;
 
     // Gateways call this for each request, so it allocates nothing.
     private static FederatedBundle? Find(FederationImage image, string tenant, string name, Func<FederatedBundle, string, bool> matches)

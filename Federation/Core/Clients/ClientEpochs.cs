@@ -1,3 +1,4 @@
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.TenantMoves;
@@ -33,7 +34,7 @@ internal static class ClientEpochs
             - (long)Math.Max(0, lowest?.GetValueOrDefault(topic.ClusterName) ?? 0);
         long OfMoves(string region) => image.MovesOf(new(region), tenant)?.Arrival.EpochShift ?? 0;
 
-        var shared = image.TopicsOf(new TenantId(tenant)).Where(topic => topic.IsIn(new(way.From)) && topic.IsIn(new(way.To)));
+        var shared = image.OwnAndSharedTopics(tenant).Where(topic => topic.IsIn(new(way.From)) && topic.IsIn(new(way.To)));
         var gap = shared.Select(Gap).DefaultIfEmpty().Max();
         return new(way.To, Math.Max(0, ClientRouting.Of(image, tenant).ShiftOf(way.From) + OfMoves(way.From) - OfMoves(way.To) + gap));
     }
@@ -88,7 +89,7 @@ internal static class ClientEpochs
     /// </summary>
     public static bool HidesCommitted(FederationImage image, TenantId tenant, RegionId region) =>
         ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }
-        && image.TopicsOf(tenant).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home));
+        && image.OwnAndSharedTopics(tenant.Name).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home));
 
     private static bool HasForeignEpochs(FederatedTopic topic) =>
         topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home);

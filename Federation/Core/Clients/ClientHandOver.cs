@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
@@ -34,7 +35,10 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     public RegionShift Shift => ClientEpochs.Needed(machine.Image, tenant, (from.Name, to.Name), _epochs);
 
     private List<FederatedTopic> Topics =>
-        [.. machine.Image.TopicsOf(new TenantId(tenant)).Where(topic => topic.HomeId is not null && topic.IsIn(from) && topic.IsIn(to))];
+    [
+        .. machine.Image.OwnAndSharedTopics(tenant).Where(topic =>
+            topic.HomeId is not null && machine.Image.IsReadIn(topic, tenant, from) && machine.Image.IsReadIn(topic, tenant, to)),
+    ];
 
     /// <summary>Fails with the reason if the clients have to stay.</summary>
     public IEnumerable<RegionCall> Run()
@@ -42,10 +46,10 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
         if (!routing.Change!.Skipped.Contains(from.Name))
         {
             yield return All.One(AwaitGateways());
-            yield return new All([AwaitMembers().Concat(AwaitOffsets()), AwaitRecords()]);
+            yield return new All([AwaitMembers().Concat(AwaitOffsets()), AwaitRecords(), AwaitSharedRecords()]);
         }
 
-        yield return Ask(() => new ReadTenantFacts(to, tenant), facts => _epochs = facts.Epochs);
+        yield return Ask(() => new ReadTenantFacts(to, tenant), facts => _epochs = facts.AllEpochs());
     }
 
     private IEnumerable<RegionCall> AwaitGateways()
@@ -112,19 +116,18 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
             yield break;
         }
 
-        var comparison = new OffsetComparison(machine, from, to, Topics) { Includes = _groups.Contains };
+        var comparison = new OffsetComparison(machine, from, to, Topics) { Tenant = tenant, Includes = _groups.Contains };
         yield return All.One(comparison.Run(_end - machine.Now));
         foreach (var (topic, problem) in comparison.Problems())
         {
-            yield return new Fail($"{to} is not ready for topic {QualifiedName.Parse(topic).Name}: {problem}");
+            yield return new Fail($"{to} is not ready for topic {machine.Image.NameFor(tenant, topic)}: {problem}");
         }
     }
 
     /// <summary>A consumer that keeps its position would take a shorter log for a truncated one, and go back or reset it.</summary>
     private IEnumerable<RegionCall> AwaitRecords()
     {
-        var read = _clients.Applications.Where(client => GoesThisWay(client.Principal)).SelectMany(static client => client.ReadTopics);
-        var mirrors = Topics.IntersectBy(read.Concat(Planned(isGroup: false)), static topic => topic.Name).Where(topic => topic.Home != to)
+        var mirrors = ReadTopics().Where(topic => topic.Tenant.Name == tenant && topic.Home != to)
             .ToDictionary(static topic => topic.HomeId!.Value);
         Dictionary<Guid, ReplicaState> wanted = [];
         while (mirrors.Count > 0)
@@ -150,6 +153,41 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
         bool Has(ReplicaState replica, ReplicaState goal) =>
             machine.Image.Topics.GetValueOrDefault(mirrors[replica.TopicId].ClusterName)?.IsCutDue(to) != true
             && goal.Ends.Index().All(end => replica.Ends.ElementAtOrDefault(end.Index) >= end.Item);
+    }
+
+    /// <summary>The same for shared topics. A copy on the reader's cluster can lag also in the topic's home.</summary>
+    private IEnumerable<RegionCall> AwaitSharedRecords()
+    {
+        Dictionary<string, AttachedLog> wanted = [];
+        while (ReadTopics().Where(topic => topic.Tenant.Name != tenant).ToList() is [_, ..] shared)
+        {
+            IReadOnlyDictionary<string, AttachedLog>? target = null;
+            yield return All.Calls(
+            [
+                Ask(() => new ReadTenantFacts(from, tenant), facts => facts.Attached?.ToList().ForEach(KeepFirst)),
+                Ask(() => new ReadTenantFacts(to, tenant), facts => target = facts.Attached),
+            ]);
+            if (shared.Find(topic => !HasAll(topic, target?.GetValueOrDefault(topic.ClusterName))) is not { } behind)
+            {
+                yield break;
+            }
+
+            var alias = machine.Image.NameFor(tenant, behind.ClusterName);
+            yield return Wait($"the shared topic {alias} in {to} lacks records that consumers may have read in {from}");
+        }
+
+        void KeepFirst(KeyValuePair<string, AttachedLog> log) => wanted.TryAdd(log.Key, log.Value);
+
+        bool HasAll(FederatedTopic topic, AttachedLog? log) =>
+            log is not null && !topic.IsCutDue(to) && !machine.Image.AwaitsCopy(topic, tenant, to)
+            && wanted.TryGetValue(topic.ClusterName, out var goal)
+            && goal.Ends.Index().All(end => log.Ends.ElementAtOrDefault(end.Index) >= end.Item);
+    }
+
+    private IEnumerable<FederatedTopic> ReadTopics()
+    {
+        var read = _clients.Applications.Where(client => GoesThisWay(client.Principal)).SelectMany(static client => client.ReadTopics);
+        return Topics.IntersectBy(read.Concat(Planned(isGroup: false)), topic => machine.Image.NameFor(tenant, topic.ClusterName));
     }
 
     /// <summary>Repeats a call until it is answered.</summary>

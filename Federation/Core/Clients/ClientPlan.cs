@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
@@ -122,8 +123,9 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         foreach (var (from, to) in wish is ClientWish.Switch ? ways.FindAll(way => _answers.ContainsKey(way.From)) : [])
         {
             var topics = _answers[from].Facts.Epochs.Keys.Order(StringComparer.Ordinal).Select(static one => QualifiedName.Parse(one).Name);
-            var staying = topics.Select(topic => FollowCheck.WhyStays(machine.Image, tenant, topic, new(to))).OfType<string>();
-            Notes.AddRange(staying.Except(Notes));
+            var aliases = machine.Image.GrantsTo(tenant).Where(grant => machine.Image.Serves(grant, new(from))).Select(one => one.Alias!);
+            var staying = topics.Union(aliases).Select(topic => FollowCheck.WhyStays(machine.Image, tenant, topic, new(to)));
+            Notes.AddRange(staying.OfType<string>().Except(Notes));
         }
 
         foreach (var same in clients.GroupBy(static one => one.Client.Principal, static one => one.Region))

@@ -1,3 +1,4 @@
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -54,6 +55,7 @@ internal static class ClientRules
     /// <summary>Lets clients follow a failover in the same decision, so that no crash can come between the two.</summary>
     public static Decision WithFailover(FederationImage image, Decision decision, Now now)
     {
+        decision = image.Grants.IsEmpty ? decision : decision with { Records = [.. decision.Records, .. OfReaders(image, decision)] };
         if (decision.Records.OfType<FederationRecord.HomeMoved>().FirstOrDefault(static one => one.IsFailover) is not { } moved
             || image.Tenants.Find(moved.Tenant)?.Clients is not { } before
             || image.Topics.GetValueOrDefault(QualifiedName.Of(moved.Tenant, moved.Name)) is not { Home.Name: var lost })
@@ -63,12 +65,7 @@ internal static class ClientRules
 
         var regions = RegionsOf(image, moved.Tenant);
         var next = lost == moved.Home ? before.Routes : AfterLoss(before.Routes, regions, lost, moved.Home);
-        var after = before with { IsAfterLoss = before.IsAfterLoss || before.IsRecent };
-        if (before.Change is not null)
-        {
-            after = after with { Change = null, Failure = $"topic {moved.Name} has failed over meanwhile" };
-        }
-
+        var after = Interrupted(before, moved.Name);
         if (!ReferenceEquals(next, before.Routes))
         {
             var shifts = before.WaysTo(next, regions).Select(way => ClientEpochs.Needed(image, moved.Tenant, way, lowest: null));
@@ -88,6 +85,23 @@ internal static class ClientRules
         FederationCommand.RemoveRegion remove =>
             image.Tenants.Tenants.Keys.Select(tenant => WhyNeeded(image, tenant, remove.Region.Equals)).OfType<string>().FirstOrDefault(),
         _ => null,
+    };
+
+    /// <summary>A failover moves no clients of another tenant. But their positions in a shared topic may be beyond its new end.</summary>
+    private static IEnumerable<FederationRecord> OfReaders(FederationImage image, Decision decision) =>
+        from grant in decision.Records.OfType<FederationRecord.HomeMoved>().Where(static moved => moved.IsFailover)
+            .SelectMany(moved => image.GrantsOf(QualifiedName.Of(moved.Tenant, moved.Name)))
+            .Where(static grant => grant.Alias is not null).DistinctBy(static grant => grant.Reader)
+        let before = ClientRouting.Of(image, grant.Reader)
+        let after = Interrupted(before, grant.Alias!)
+        where after != before
+        select new FederationRecord.ClientsRouted(grant.Reader, after);
+
+    private static ClientRouting Interrupted(ClientRouting routing, string topic) => routing with
+    {
+        IsAfterLoss = routing.IsAfterLoss || routing.IsRecent,
+        Change = null,
+        Failure = routing.Change is null ? routing.Failure : $"topic {topic} has failed over meanwhile",
     };
 
     private static string? WhyNeeded(FederationImage image, string tenant, Func<string, bool> isRemoved)

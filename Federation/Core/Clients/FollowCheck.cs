@@ -1,5 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Connections;
+using Federation.Core.Grants;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Kernel.Ids;
 
@@ -27,6 +29,11 @@ internal static class FollowCheck
     /// <summary>Why a topic's name does not mean the same log in a region; null if it does.</summary>
     public static string? WhyStays(FederationImage image, string tenant, string topic, RegionId to)
     {
+        if (image.AttachedAs(tenant, topic) is { } grant)
+        {
+            return image.Serves(grant, to) ? null : $"the shared topic {topic} has no mirror in {to}, and only {grant.Owner} can add one";
+        }
+
         var name = QualifiedName.Of(tenant, topic);
         if (image.ActiveActive.ContainsKey(name))
         {
@@ -37,6 +44,6 @@ internal static class FollowCheck
     }
 
     private static bool HasOtherId(FederationImage image, string tenant, string name, RegionId to) =>
-        image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name)) is { } topic
-        && topic.Mirrors.Append(topic.Home).Any(region => topic.IdIn(region) != topic.IdIn(to));
+        image.TopicReadAs(tenant, name) is { } topic
+        && topic.Mirrors.Append(topic.Home).Any(region => image.IsReadIn(topic, tenant, region) && topic.IdIn(region) != topic.IdIn(to));
 }

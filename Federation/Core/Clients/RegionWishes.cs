@@ -1,6 +1,6 @@
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
-using Kernel.Ids;
 
 namespace Federation.Core.Clients;
 
@@ -15,7 +15,7 @@ internal static class RegionWishes
             && ClientRouting.Of(image, tenant).Routes is var routes && routes.Principals().Any(one => routes.Serves(one, region));
 
         return image.Topics.Values.Where(topic => topic is { IsSchemaLog: false, Mirrors.IsEmpty: false } && topic.IsIn(new(region)))
-            .Select(static topic => topic.Tenant.Name)
+            .SelectMany(topic => image.ReadersOf(topic).Append(topic.Tenant.Name))
             .Union(clients.Where(static client => client.Connections > 0).Select(static client => client.Tenant))
             .Where(IsServed).Order(StringComparer.Ordinal);
     }
@@ -23,7 +23,7 @@ internal static class RegionWishes
     /// <summary>The tenant's standby, or else its other region with most of the topics and homes. Null if it has no other region.</summary>
     public static string? TargetOf(FederationImage image, string tenant, string? principal, string from)
     {
-        var topics = image.TopicsOf(new TenantId(tenant)).Where(topic => !topic.IsSchemaLog && topic.IsIn(new(from))).ToList();
+        var topics = image.OwnAndSharedTopics(tenant).Where(topic => !topic.IsSchemaLog && topic.IsIn(new(from))).ToList();
         return ClientRouting.Of(image, tenant).Routes.SpareOf(principal, from) ?? ClientRules.RegionsOf(image, tenant).Except([from])
             .MaxBy(region => (topics.Count(topic => topic.IsIn(new(region))), topics.Count(topic => topic.Home.Name == region)));
     }

@@ -1,3 +1,4 @@
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Settings;
 using Kernel.Ids;
@@ -9,7 +10,7 @@ namespace Federation.Core.Clients;
 internal static class ShareGroupCheck
 {
     public static IEnumerable<string> WithoutOffsets(FederationImage image, ClientApplication client, RegionId to) =>
-        client.ReadTopics.Any(name => image.Topics.GetValueOrDefault(QualifiedName.Of(client.Tenant, name))?.IsOnKafka(to) == true)
+        client.ReadTopics.Any(name => image.TopicReadAs(client.Tenant, name)?.IsOnKafka(to) == true)
             ? client.ShareGroups.Select(group => $"Apache Kafka in {to} gets no start offsets of share group {group}") : [];
 
     /// <summary>The groups whose rejected records would be dropped, or would only wait. A broker writes dead letters to homes.</summary>

@@ -1,4 +1,5 @@
 using Federation.Core.Clients;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using static Federation.Core.Health.Phrases;
 
@@ -33,6 +34,11 @@ internal static class DrillCaveats
         if (moving.Count(static topic => RpoRules.RegionsOf(topic.Configs) >= topic.Mirrors.Length) is > 0 and var guarded)
         {
             yield return $"{Count(guarded, "topic")} with rpo.max would accept no writes without the mirror in {lost}.";
+        }
+
+        if (image.OwnAndSharedTopics(tenant).Count(topic => topic.Tenant.Name != tenant && topic.Home.Name == lost) is > 0 and var shared)
+        {
+            yield return $"{Count(shared, "shared topic")} with the home in {lost} would get no records until the owner's failover.";
         }
 
         if (!hasSchemas)

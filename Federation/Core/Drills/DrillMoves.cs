@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Clients;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
@@ -84,6 +85,8 @@ internal sealed class DrillMoves(RegionMachine machine, string tenant, Drill dri
         var (usual, routing) = (plan.AnswerOf(drill.Lost), ClientRouting.Of(machine.Image, tenant));
         var missing = plan.AnswerOf(drill.To).Facts.Epochs.Keys.Except(usual.Facts.Epochs.Keys)
             .Select(static name => QualifiedName.Parse(name).Name).ToHashSet();
+        missing.UnionWith(machine.Image.GrantsTo(tenant).Where(grant => !machine.Image.Serves(grant, new(drill.Lost)))
+            .Select(static grant => grant.Alias).OfType<string>());
         List<ClientOrigin> residents = [];
         foreach (var (client, from, to, _) in plan.Moving)
         {

@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Clients;
+using Federation.Core.Grants;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
@@ -31,6 +32,8 @@ internal sealed class DrillPlan(RegionMachine machine, string tenant, string los
     private FederationImage Image => machine.Image;
 
     private IEnumerable<FederatedTopic> Homes => Image.TopicsOf(new TenantId(tenant)).Where(topic => topic.Home.Name == lost);
+
+    private IEnumerable<TopicGrant> Shared => Image.GrantsTo(tenant).Where(grant => Image.Serves(grant, new(lost)));
 
     /// <summary>The switch with which a drill sends the clients away.</summary>
     public static ClientWish WishOf(Drill drill) =>
@@ -74,7 +77,7 @@ internal sealed class DrillPlan(RegionMachine machine, string tenant, string los
 
     private string Target() => ClientRouting.Of(Image, tenant).Routes.SpareOf(null, lost)
         ?? ClientRules.RegionsOf(Image, tenant).Where(region => region != lost)
-            .MaxBy(region => Homes.Count(topic => topic.IsIn(new(region))))
+            .MaxBy(region => Homes.Count(topic => topic.IsIn(new(region))) + Shared.Count(grant => Image.Serves(grant, new(region))))
         ?? lost;
 
     /// <summary>Gateways steer by principal, and a group runs in one region. So one obstacle can hold back several applications.</summary>
@@ -137,6 +140,8 @@ internal sealed class DrillPlan(RegionMachine machine, string tenant, string los
         var local = facts.Epochs.Keys.Where(name => !Image.Topics.ContainsKey(name) && Doctor.IsApplications(name, Image));
         failed.AddRange(local.Order(StringComparer.Ordinal)
             .Select(name => new DrillTopic(QualifiedName.Parse(name).Name, $"it is not federated, so only {lost} has its records")));
+        failed.AddRange(Shared.Where(grant => !Image.Serves(grant, new(Drill.To)))
+            .Select(grant => new DrillTopic(grant.Alias!, $"its owner {grant.Owner} has no mirror in {Drill.To}")));
         return (moving, failed);
     }
 
@@ -154,7 +159,8 @@ internal sealed class DrillPlan(RegionMachine machine, string tenant, string los
     private IEnumerable<string> AbsentPrincipals(TenantFacts facts)
     {
         var lacksTopics = facts.Epochs.Keys.Where(name => Doctor.IsApplications(name, Image))
-            .Any(name => Image.Topics.GetValueOrDefault(name)?.IsIn(new(Drill.To)) != true);
+            .Any(name => Image.Topics.GetValueOrDefault(name)?.IsIn(new(Drill.To)) != true)
+            || Shared.Any(grant => !Image.Serves(grant, new(Drill.To)));
         var connected = _clients.Where(one => one.Region == lost && !one.Client.Software.IsOwn());
         return lacksTopics && Image.Tenants.Find(tenant) is { } account
             ? account.Credentials.Values.Select(static one => one.Principal).Except(connected.Select(static one => one.Client.Principal))

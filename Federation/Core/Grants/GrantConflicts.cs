@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Policies;
@@ -39,8 +40,17 @@ internal static class GrantConflicts
             WhyKept(image, topic.Tenant, topic.Name),
         FederationRecord.PolicySet set when image.Tenants.Find(set.Tenant) is { } account =>
             WhyBroken(image, PolicyRules.Apply(account, set)),
+        FederationRecord.BundleSet set =>
+            WhyBundled(new(new(set.Tenant), set.Name, set.Prefix, [.. set.Topics]), image.GrantsTo(set.Tenant)),
+        FederationRecord.GrantSet { Grant: { Alias: { } alias } grant } when image.BundleOfTopic(grant.Reader, alias) is { } bundle =>
+            WhyBundled(bundle, [grant]),
         _ => null,
     };
+
+    private static string? WhyBundled(FederatedBundle bundle, IEnumerable<TopicGrant> grants) =>
+        grants.FirstOrDefault(grant => grant.Alias is { } alias && bundle.Covers(alias)) is { } covered
+            ? $"{covered.Alias} would be in bundle {bundle.Name}, but only its owner moves a shared topic: attach it under another name"
+            : null;
 
     private static string? WhyKept(FederationImage image, string tenant, string name)
     {

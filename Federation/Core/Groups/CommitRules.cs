@@ -19,7 +19,7 @@ public static class CommitRules
     {
         foreach (var commit in commits)
         {
-            var topic = image.Topics.GetValueOrDefault(commit.Topic);
+            var topic = TopicOf(commit, image);
             var isLogged = topic is not null && image.CutBundleOf(topic) is { } bundle && IsInCommitLog(commit, bundle, image);
             var isOnKafka = topic?.KafkaReplicas.Any(replica => replica.TopicId == commit.TopicId) == true;
             if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka))
@@ -36,6 +36,14 @@ public static class CommitRules
         }
     }
 
+    /// <summary>The topic of a commit, with the replicas on the clusters of its group; null if the ledger lacks it.</summary>
+    internal static FederatedTopic? TopicOf(GroupCommit commit, FederationImage image) =>
+        image.Topics.TryGetValue(commit.Topic, out var topic) ? image.AsReadBy(topic, image.ReaderOf(commit.Group, commit.Topic)) : null;
+
+    /// <summary>What a region sends of its commits. Until a reader's copy is truncated, they count as older than the failover.</summary>
+    internal static IEnumerable<GroupCommit> SentBy(RegionId region, IEnumerable<GroupCommit> commits, FederationImage image) =>
+        ForPresentTopics(commits, image).Select(commit => AwaitsCopy(commit, image, region) ? commit with { LastFailover = 0 } : commit);
+
     /// <summary>
     /// Whether a region can import a commit now. After a failover, it may have records that the new home lacks, at offsets where the new home has others. Commits wait until it
     /// has removed them. Otherwise, if it became the home, a group that has read the new home's records would skip the records there.
@@ -43,7 +51,8 @@ public static class CommitRules
     /// </summary>
     public static bool CanImport(GroupCommit commit, FederationImage image, RegionId region) =>
         !IsOfDeletedGroup(commit, image) && (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic
-            || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId) && KnowsFailover(topic, commit)));
+            || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId) && KnowsFailover(topic, commit)
+                && !AwaitsCopy(commit, image, region)));
 
     /// <summary>
     /// The highest offset that a commit may have. One from before the last failover may be beyond the records that the new home has kept,
@@ -51,8 +60,15 @@ public static class CommitRules
     /// </summary>
     internal static long HighestOffset(GroupCommit commit, FederationImage image)
     {
-        if (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || commit.FencingEpoch <= 0
-            || commit.FencingEpoch >= topic.LastFailover || !commit.MayBeFor(topic.HomeId))
+        if (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || !commit.MayBeFor(topic.HomeId))
+        {
+            return long.MaxValue;
+        }
+
+        // Commits on Apache Kafka have no epoch, and a reader's copy is truncated only after the ledger has dropped the region's cut.
+        var isOfEarlierCopy = commit.LastFailover < topic.LastFailover && image.ReaderOf(commit.Group, commit.Topic) is not null;
+        var isEarlier = commit.FencingEpoch > 0 ? commit.FencingEpoch < topic.LastFailover : isOfEarlierCopy;
+        if (!isEarlier)
         {
             return long.MaxValue;
         }
@@ -64,6 +80,10 @@ public static class CommitRules
     /// <summary>Whether a commit was made before an operator deleted its group. It may still be on its way between regions then.</summary>
     public static bool IsOfDeletedGroup(GroupCommit commit, FederationImage image) =>
         commit.CommittedMs > 0 && commit.CommittedMs <= Consumers.GroupRules.EntryOf(image, commit.Group).DeletedMs;
+
+    private static bool AwaitsCopy(GroupCommit commit, FederationImage image, RegionId region) =>
+        image.ReaderOf(commit.Group, commit.Topic) is { } reader && image.Topics.TryGetValue(commit.Topic, out var topic)
+        && image.AwaitsCopy(topic, reader, region);
 
     /// <summary>A restored ledger never learns of the failovers that its backup lacks.</summary>
     private static bool KnowsFailover(FederatedTopic topic, GroupCommit commit) =>

@@ -123,7 +123,9 @@ public sealed class FollowProgress
     public void AddTopics(IReadOnlyCollection<string> topics)
     {
         _topics.UnionWith(topics);
-        _unsavedTopics.UnionWith(topics);
+
+        // A cluster stores one mark for each topic, so a restart copies the offsets of readers again.
+        _unsavedTopics.UnionWith(topics.Where(static topic => !OffsetRoutes.IsOfReader(topic)));
     }
 
     /// <summary>

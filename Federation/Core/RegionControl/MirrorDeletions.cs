@@ -140,7 +140,8 @@ public sealed class MirrorDeletions
             var home = own with { Region = topic.Home };
             var read = All.Calls([own, home]) with { MayFail = true };
             yield return read;
-            _behind[topic.Home] = read.Failure is null ? RegionOffset.TopicsBehind(own.Result, home.Result, _machine.Image) : null;
+            _behind[topic.Home] =
+                read.Failure is null ? RegionOffset.TopicsBehind(own.Result, home.Result, _machine.Image, topic.Home) : null;
         }
 
         _awaitsOffsetsSince.TryAdd(topic.ClusterName, _machine.Now);

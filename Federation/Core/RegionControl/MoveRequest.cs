@@ -1,6 +1,8 @@
 using Federation.Core.Bundles;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
+using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.RegionControl;
@@ -98,7 +100,15 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         Begun().ForEach(NoteOtherHome);
         var moved = Begun().Where(move => !IsFailover && TopicOf(move) is { Move: null, LastMove.IsFailover: false } topic
             && topic.Home != move.Topic.Home);
-        yield return new All(moved.GroupBy(static move => (move.Topic.Home, move.To)).Select(same => AwaitOffsets([.. same])));
+        var readers =
+            from move in moved
+            from topic in _before.LedBy(move.Topic)
+            from reader in _before.ReadersOf(topic)
+            where _before.IsReadIn(topic, reader, topic.Home) && _before.IsReadIn(topic, reader, new(move.To))
+            group _before.AsReadBy(topic, reader) by (Reader: reader, topic.Home, move.To) into same
+            select AwaitOffsetsOf(same.Key.Reader, same.Key.Home, new(same.Key.To), same);
+        var owners = moved.GroupBy(static move => (move.Topic.Home, move.To)).Select(same => AwaitOffsets([.. same]));
+        yield return new All(owners.Concat(readers));
     }
 
     /// <summary>Producers do not wait for this: the new home accepts writes already.</summary>
@@ -112,6 +122,17 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         {
             MissingOffsets[topic] = $"{moves[0].To} accepts writes, but {problem}. Compare the regions with `fed group describe` before "
                 + "consumers move";
+        }
+    }
+
+    /// <summary>The same for a reader's groups. The owner learns neither their names nor the state of the reader's clusters.</summary>
+    private IEnumerable<RegionCall> AwaitOffsetsOf(string reader, RegionId from, RegionId home, IEnumerable<FederatedTopic> shared)
+    {
+        var comparison = new OffsetComparison(_machine, from, home, shared) { Tenant = reader };
+        yield return All.One(comparison.Run(OffsetsTimeout));
+        foreach (var topic in comparison.Problems().Keys)
+        {
+            MissingOffsets.TryAdd(topic, $"{home} accepts writes, but may lack the last commits of tenant {reader}, which reads the topic");
         }
     }
 

@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
@@ -9,15 +10,21 @@ namespace Federation.Core.RegionControl;
 /// <param name="Offset">At most the end of the partition, because other regions store no more.</param>
 internal sealed record RegionOffset(string Group, TopicPartition Partition, long Offset, bool HasMembers, bool IsShare)
 {
-    /// <summary>The topics in which a region lacks offsets, or has lower ones. A bundle's groups get theirs from its commit log.</summary>
-    public static HashSet<string> TopicsBehind(IEnumerable<RegionOffset> wanted, IEnumerable<RegionOffset> present, FederationImage image)
-    {
-        bool IsOfBundle(RegionOffset offset) => image.Topics.GetValueOrDefault(offset.Partition.Topic) is { } topic
-            && image.CutBundleOf(topic) is { } bundle && offset.Group.StartsWith(bundle.Prefix, StringComparison.Ordinal);
+    /// <summary>The group's tenant if the topic is a shared one of another tenant; otherwise null.</summary>
+    public string? Reader { get; init; }
 
-        var offsets = present.ToLookup(static offset => (offset.Group, offset.Partition), static offset => offset.Offset);
-        var behind = wanted.Where(one => one.Offset >= 0 && !offsets[(one.Group, one.Partition)].Any(at => at >= one.Offset));
-        return [.. behind.Where(offset => !IsOfBundle(offset)).Select(static offset => offset.Partition.Topic)];
+    /// <summary>The topics in which a region lacks offsets, or has lower ones. A bundle's groups get theirs from its commit log.</summary>
+    public static HashSet<string> TopicsBehind(
+        IEnumerable<RegionOffset> wanted, IEnumerable<RegionOffset> present, FederationImage image, RegionId region)
+    {
+        bool IsCopied(RegionOffset offset) => image.Topics.GetValueOrDefault(offset.Partition.Topic) is not { } topic
+            || (offset.Reader is { } reader
+                ? image.IsReadIn(topic, reader, region)
+                : image.CutBundleOf(topic)?.HasId(offset.Group) != true);
+
+        var offsets = present.ToLookup(static offset => (offset.Reader, offset.Group, offset.Partition), static offset => offset.Offset);
+        var behind = wanted.Where(one => one.Offset >= 0 && !offsets[(one.Reader, one.Group, one.Partition)].Any(at => at >= one.Offset));
+        return [.. behind.Where(IsCopied).Select(static offset => offset.Partition.Topic)];
     }
 }
 
@@ -41,6 +48,9 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
     private HashSet<(string, TopicPartition)> _inBothRegions = [];
     private string? _failure;
 
+    /// <summary>The tenant whose groups are compared, also in the topics that it has attached; null for the topics' owners.</summary>
+    public string? Tenant { get; init; }
+
     /// <summary>Says which groups are compared, by the tenant's names.</summary>
     public Func<string, bool> Includes { get; init; } = static _ => true;
 
@@ -57,7 +67,7 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
     public IEnumerable<RegionCall> Run(TimeSpan timeout)
     {
         var end = machine.Now + timeout;
-        var tenant = _topics.Values.Select(static topic => topic.Tenant.Name).Distinct().ToList() is [var only] ? only : null;
+        var tenant = _topics.Values.Select(topic => Tenant ?? topic.Tenant.Name).Distinct().ToList() is [var only] ? only : null;
         for (var pause = FirstPause; machine.Now < end; pause = 2 * pause < LongestPause ? 2 * pause : LongestPause)
         {
             var source = new ReadGroupOffsets(from, tenant) { Limit = end - machine.Now };
@@ -112,6 +122,6 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
         offsets.Where(IsCompared).DistinctBy(KeyOf).ToDictionary(KeyOf);
 
     /// <summary>Apache Kafka gets no start offsets of share groups.</summary>
-    private bool IsCompared(RegionOffset offset) => offset.Offset >= 0 && Includes(offset.Group)
+    private bool IsCompared(RegionOffset offset) => offset.Offset >= 0 && Includes(offset.Group) && (offset.Reader ?? Tenant) == Tenant
         && _topics.TryGetValue(offset.Partition.Topic, out var topic) && !(offset.IsShare && topic.IsOnKafka(to));
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Settings;
 using Kernel.Ids;
@@ -25,6 +26,7 @@ internal sealed class ReturningGroups
 
     private readonly RegionMachine _machine;
     private readonly FederationImage _start;
+    private readonly Func<FederationImage> _whole;
     private readonly Func<Guid, bool> _isHeld;
     private readonly bool _hasEmptyDisk;
     private readonly Dictionary<string, Instant> _comparedSince = [];
@@ -37,25 +39,31 @@ internal sealed class ReturningGroups
 
     /// <param name="image">The ledger before the broker starts.</param>
     /// <param name="isHeld">Whether the broker still refuses writes to a topic, because it has not compared it with its mirrors.</param>
-    public ReturningGroups(RegionMachine machine, FederationImage image, Func<Guid, bool> isHeld, bool hasEmptyDisk)
+    /// <param name="whole">Returns the ledger with the tenants of all clusters, whose topics may have copies here.</param>
+    public ReturningGroups(
+        RegionMachine machine, FederationImage image, Func<Guid, bool> isHeld, bool hasEmptyDisk, Func<FederationImage> whole)
     {
-        (_machine, _start, _isHeld, _hasEmptyDisk) = (machine, image, isHeld, hasEmptyDisk);
-        _awaited = [.. image.Topics.Values.Where(IsMirroredHere).Select(static topic => topic.ClusterName)];
+        (_machine, _start, _isHeld, _hasEmptyDisk, _whole) = (machine, image, isHeld, hasEmptyDisk, whole);
+        _awaited = [.. whole().Topics.Values.Where(topic => IsMirroredHere(topic, image)).Select(static topic => topic.ClusterName)];
         machine.Start(Release());
     }
 
     /// <summary>Whether groups must not begin to read a topic, given by its name on the cluster. Thread-safe.</summary>
     public bool Awaits(string topic) => _awaited is { IsEmpty: false } awaited && awaited.Contains(topic);
 
-    private bool IsMirroredHere(FederatedTopic? topic) =>
-        topic is { HomeId: not null, IsCommitLog: false } && !topic.Replicas().IsEmpty && topic.IsIn(_machine.Region);
+    private bool IsMirroredHere(FederatedTopic topic, FederationImage cluster) =>
+        topic is { HomeId: not null, IsCommitLog: false } && !topic.Replicas().IsEmpty && TenantsOf(topic, cluster).Any();
+
+    /// <summary>The tenants of a cluster whose groups can read a topic.</summary>
+    private IEnumerable<string> TenantsOf(FederatedTopic topic, FederationImage cluster) => cluster.ReadersOf(topic)
+        .Prepend(topic.Tenant.Name).Where(tenant => cluster.Holds(tenant) && _whole().IsReadIn(topic, tenant, _machine.Region));
 
     private IEnumerable<RegionCall> Release()
     {
         for (var pause = FirstPause; !_awaited.IsEmpty; pause = 2 * pause < LongestPause ? 2 * pause : LongestPause)
         {
-            var topics = _awaited.Order(StringComparer.Ordinal).Select(_machine.Image.Topics.GetValueOrDefault).Where(IsMirroredHere)
-                .OfType<FederatedTopic>().ToList();
+            var topics = _awaited.Order(StringComparer.Ordinal).Select(_whole().Topics.GetValueOrDefault).OfType<FederatedTopic>()
+                .Where(topic => IsMirroredHere(topic, _machine.Image)).ToList();
             _restored.UnionWith(topics.Where(IsRestoring).Select(static topic => topic.ClusterName));
             var unready = topics.FindAll(topic => _isHeld(topic.HomeId!.Value) || IsRestoring(topic));
             var compared = topics.Except(unready).Where(MayLackGroups).ToList();
@@ -82,12 +90,13 @@ internal sealed class ReturningGroups
     private bool MayLackGroups(FederatedTopic topic) => _hasEmptyDisk || _restored.Contains(topic.ClusterName)
         || IncarnationIn(_machine.Image, topic) != IncarnationIn(_start, topic) || LossRules.HasLostDisk(topic, _machine.Region);
 
-    private int IncarnationIn(FederationImage image, FederatedTopic topic) => image.ClusterOf(_machine.Region, topic.Tenant).Incarnation;
+    private int IncarnationIn(FederationImage image, FederatedTopic topic) =>
+        image.ClusterOf(_machine.Region, new(TenantsOf(topic, _machine.Image).FirstOrDefault(topic.Tenant.Name))).Incarnation;
 
     /// <summary>A region that does not answer is not waited for if another one has the topic.</summary>
     private IEnumerable<RegionCall> Compare(List<FederatedTopic> topics)
     {
-        var tenant = topics.Select(static topic => topic.Tenant.Name).Distinct().ToList() is [var only] ? only : null;
+        var tenant = topics.SelectMany(topic => TenantsOf(topic, _machine.Image)).Distinct().ToList() is [var only] ? only : null;
         var readings = topics.SelectMany(static topic => topic.Replicas().Add(topic.Home)).Distinct().ToDictionary(
             static region => region,
             region => new Reading(
@@ -105,14 +114,17 @@ internal sealed class ReturningGroups
         {
             // A region that has to remove records may have offsets among them.
             var shared = topics.FindAll(topic => topic.HasReplicaIn(region) && topic.CutOf(region) is null);
-            var byTopic = other.Offsets.Result.ToLookup(static offset => offset.Partition.Topic);
+            var byTopic = other.Offsets.Result
+                .Where(offset => _machine.Image.Holds(offset.Reader ?? QualifiedName.Parse(offset.Partition.Topic).Tenant))
+                .ToLookup(static offset => offset.Partition.Topic);
             shared.ForEach(topic => _wanted.TryAdd((region, topic.ClusterName), [.. byTopic[topic.ClusterName]]));
             var wanted = shared.SelectMany(topic => _wanted[(region, topic.ClusterName)]);
-            var behind = RegionOffset.TopicsBehind(wanted, own.Offsets.Result, _machine.Image);
+            var behind = RegionOffset.TopicsBehind(wanted, own.Offsets.Result, _whole(), _machine.Region);
             var tenants = other.Settings.Known.Groups.Where(one => one.Value is not null && !settings.Contains((one.Group, one.Name)))
                 .Select(static setting => QualifiedName.Parse(setting.Group).Tenant).ToHashSet();
             compared.UnionWith(shared.Select(static topic => topic.ClusterName));
-            lacking.UnionWith(shared.Where(topic => behind.Contains(topic.ClusterName) || tenants.Contains(topic.Tenant.Name))
+            lacking.UnionWith(shared
+                .Where(topic => behind.Contains(topic.ClusterName) || tenants.Overlaps(TenantsOf(topic, _machine.Image)))
                 .Select(static topic => topic.ClusterName));
         }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.TenantMoves;
@@ -10,7 +11,7 @@ using Key = (string Group, string Name);
 namespace Federation.Core.Settings;
 
 /// <summary>
-/// The procedure that gives a region's groups the settings that they get in other regions, if their tenant has a topic in both. A group
+/// The procedure that gives a region's groups the settings that they get in other regions, if their tenant reads a topic in both. A group
 /// has no home, so each region follows the changes of all others. It follows one only if its own value is the replaced one, or if it has
 /// none. So no clock decides, and two values that clients have set independently both stay.
 /// </summary>
@@ -104,7 +105,8 @@ internal sealed class GroupSettingsMirror
         {
             var tenant = new TenantId(QualifiedName.Parse(some.Key.Group).Tenant);
             string[] clusters = [image.PlacementOf(_machine.Region, tenant.Name), image.PlacementOf(source.Region, tenant.Name)];
-            var isShared = image.TopicsOf(tenant).Any(topic => topic.IsIn(_machine.Region) && topic.HasReplicaIn(source.Region));
+            var isShared = image.Tenants.Find(tenant.Name)?.IsSweepDue(source.Region) != true && image.OwnAndSharedTopics(tenant.Name)
+                .Any(topic => image.IsReadIn(topic, tenant.Name, _machine.Region) && topic.HasReplicaIn(source.Region));
             source.AfterGap.UnionWith(some.Where(_ => !before.IsSupersetOf(clusters)));
             if (isShared && source.Clusters.IsSupersetOf(clusters) && !_machine.Image.IsHeld(_machine.Region, tenant))
             {

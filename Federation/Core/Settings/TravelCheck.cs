@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
@@ -141,7 +142,10 @@ internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(Federate
     private void CompareGroups(FederatedTopic topic, RegionId to, RegionSettings home, RegionSettings mirror)
     {
         var hasAnswered = mirror.Clusters.Contains(machine.Image.PlacementOf(to, topic.Tenant.Name));
-        foreach (var reader in home.Readers.Where(reader => hasAnswered && reader.Topics.Contains(topic.ClusterName)))
+
+        // Another tenant must not be able to keep a shared topic from moving.
+        var groups = home.Readers.Where(reader => QualifiedName.IsOf(reader.Name, topic.Tenant));
+        foreach (var reader in groups.Where(reader => hasAnswered && reader.Topics.Contains(topic.ClusterName)))
         {
             foreach (var (group, name, value, _) in home.Groups.Where(one => one.Group == reader.Name && one.Value is not null))
             {
@@ -170,6 +174,7 @@ internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(Federate
         }
 
         bool Stays(string name) => (machine.Image.Topics.GetValueOrDefault(name)?.Home ?? topic.Home) == topic.Home
-            && !moves.Any(move => move.Topic.ClusterName == name);
+            && !moves.Any(move => move.Topic.ClusterName == name)
+            && !(machine.Image.Attached(topic.Tenant.Name, name) is { } shared && machine.Image.Serves(shared, to));
     }
 }

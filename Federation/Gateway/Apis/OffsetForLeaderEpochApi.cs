@@ -1,4 +1,5 @@
 using Federation.Core.Clients;
+using Federation.Core.Groups;
 using Federation.Gateway.Connections;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -45,9 +46,10 @@ internal sealed class OffsetForLeaderEpochApi
             return;
         }
 
+        var image = r.Connection.Image!;
         foreach (var topic in response.Topics)
         {
-            var known = r.Connection.Image!.Topics.GetValueOrDefault(topic.Topic);
+            var known = image.Topics.TryGetValue(topic.Topic, out var found) ? image.AsReadBy(found, r.Tenant.Names.Tenant.Name) : null;
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
                 var foreignEnd = ClientEpochs.HasEndedAsPlanned(place.Routing, known, r.Tenant.View.Region, partition.LeaderEpoch)

@@ -34,7 +34,10 @@ internal sealed class TxnOffsetCommitApi : CoordinatorApi<TxnOffsetCommitRequest
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TxnOffsetCommitRequest request)
     {
-        if ((r.Refusal = TransactionHomes.WhyGroupRefused(r, request.TransactionalId, request.GroupId)) is not null)
+        var topics = request.Topics.Select(static topic => topic.Name);
+        r.Refusal = TransactionHomes.WhyGroupRefused(r, request.TransactionalId, request.GroupId)
+            ?? r.Connection.Image?.WhyNoTransaction(r.Tenant.Names.Tenant.Name, request.GroupId, topics);
+        if (r.Refusal is not null)
         {
             return r.Write(Refused(r, request, ErrorCode.PolicyViolation));
         }

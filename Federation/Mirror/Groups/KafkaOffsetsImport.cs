@@ -57,12 +57,13 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
         try
         {
-            while (_isCurrent && _pending.Take(MaxImportsAtOnce, commit => canImport(commit) && HasReplica(image, commit.Topic)) is { Count: > 0 } groups)
+            while (_isCurrent
+                && _pending.Take(MaxImportsAtOnce, commit => canImport(commit) && HasReplica(image, commit)) is { Count: > 0 } groups)
             {
                 var done = 0;
                 try
                 {
-                    var ends = await ReadEndsAsync(image, [.. groups.SelectMany(static group => group).Select(static commit => commit.Topic).Distinct()]).ConfigureAwait(false);
+                    var ends = await ReadEndsAsync(image, groups.SelectMany(static group => group)).ConfigureAwait(false);
                     for (; done < groups.Count; done++)
                     {
                         unreached.AddRange(await ImportAsync(groups[done], ends).ConfigureAwait(false));
@@ -89,7 +90,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             List<GroupCommit> stored;
             lock (_gate)
             {
-                stored = [.. _stored.Of(group).Where(commit => _isCurrent && HasReplica(image, commit.Topic))];
+                stored = [.. _stored.Of(group).Where(commit => _isCurrent && HasReplica(image, commit))];
                 stored = stored.ConvertAll(static commit => commit with { CommittedMs = commit.Order.LatestMs });
             }
 
@@ -105,7 +106,8 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
         _stop.Dispose();
     }
 
-    private bool HasReplica(FederationImage image, string topic) => image.Topics.GetValueOrDefault(topic)?.KafkaReplicaIn(_options.Region) is { IsFilling: false };
+    private bool HasReplica(FederationImage image, GroupCommit commit) =>
+        CommitRules.TopicOf(commit, image)?.KafkaReplicaIn(_options.Region) is { IsFilling: false };
 
     private async Task<bool> TryPollAsync(FederationImage image)
     {
@@ -216,11 +218,14 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
         ],
     };
 
-    /// <summary>The high watermarks of those of the topics that are the ledger's replicas.</summary>
-    private async Task<Dictionary<(string, int), long>> ReadEndsAsync(FederationImage image, List<string> topics)
+    /// <summary>The high watermarks of those of the commits' topics that are the ledger's replicas.</summary>
+    private async Task<Dictionary<(string, int), long>> ReadEndsAsync(FederationImage image, IEnumerable<GroupCommit> commits)
     {
-        var layout = await _cluster.LayoutAsync(topics, CancellationToken.None).ConfigureAwait(false);
-        var replicas = layout.Topics.Where(topic => topic.TopicId == image.Topics.GetValueOrDefault(topic.Name ?? "")?.IdIn(_options.Region)).Select(static topic => topic.Name).ToHashSet();
+        var ids = commits.DistinctBy(static commit => commit.Topic)
+            .ToDictionary(static commit => commit.Topic, commit => CommitRules.TopicOf(commit, image)?.IdIn(_options.Region));
+        var layout = await _cluster.LayoutAsync(ids.Keys, CancellationToken.None).ConfigureAwait(false);
+        var replicas = layout.Topics.Where(topic => topic.TopicId == ids.GetValueOrDefault(topic.Name ?? ""))
+            .Select(static topic => topic.Name).ToHashSet();
         var ends = new Dictionary<(string, int), long>();
         foreach (var led in layout.Leaders.Where(leader => replicas.Contains(leader.Key.Topic)).GroupBy(static leader => leader.Value, static leader => leader.Key))
         {

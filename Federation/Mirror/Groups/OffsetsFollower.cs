@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Federation.Clusters;
-using Federation.Core.Bundles;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Links;
@@ -163,8 +162,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             {
                 var image = _options.View.Image;
                 LeaveOutRemovedRecords(image);
-                _pending.Remove(commit => CommitRules.IsOfDeletedGroup(commit, image)
-                    || (image.Topics.TryGetValue(commit.Topic, out var topic) && !_route.Serves(image, topic.Tenant)));
+                _pending.Remove(commit => CommitRules.IsOfDeletedGroup(commit, image) || _route.Drops(image, commit));
                 _pending.RemoveForOtherTopics(topic => image.Topics.GetValueOrDefault(topic)?.HomeId, OtherTopicTimeout, now);
                 await AskClusterAsync(() => destination.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }
@@ -215,21 +213,14 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             _cuts.GetValueOrDefault(commit.Topic)?.At(commit.Partition) ?? long.MaxValue, CommitRules.HighestOffset(commit, image)));
     }
 
-    /// <summary>Returns topics that both regions have, and whose stored offsets were not copied yet.</summary>
+    /// <summary>Returns the keys of <see cref="OffsetRoutes"/> whose stored offsets were not copied yet.</summary>
     private List<string> FindNewTopics(FollowProgress progress)
     {
         var image = _options.View.Image;
-
-        // A mirror on Apache Kafka that is created again has another id, and has lost its offsets.
-        long? VersionOf(FederatedTopic topic) =>
-            image.CutBundleOf(topic)?.ChangedMs ?? topic.KafkaReplicaIn(_options.Region)?.TopicId.GetHashCode();
-        progress.NoteBundles(image.Topics.Where(topic => VersionOf(topic.Value) is not null).ToDictionary(topic => topic.Key, topic => VersionOf(topic.Value)!.Value));
-        bool IsShared(FederatedTopic topic) =>
-            topic.IsIn(_options.Region) && topic.HasReplicaIn(_source) && _route.Serves(image, topic.Tenant);
-
-        progress.Forget(name => image.Topics.TryGetValue(name, out var topic) && !IsShared(topic));
-        var shared = image.Topics.Where(topic => IsShared(topic.Value)).Select(topic => topic.Key).ToList();
-        return [.. progress.FindNewTopics(shared).Take(MaxNewTopics)];
+        var keys = _route.KeysOf(image);
+        progress.NoteBundles(keys.Where(static key => key.Value is not null).ToDictionary(key => key.Key, key => key.Value!.Value));
+        progress.Forget(name => image.Topics.ContainsKey(name) && !keys.ContainsKey(name));
+        return [.. progress.FindNewTopics(keys.Keys).Take(MaxNewTopics)];
     }
 
     /// <summary>Keeps the commits in memory and advances the positions, so that a new stream continues after these commits.</summary>

@@ -1,3 +1,4 @@
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Links;
 using Kernel.Ids;
@@ -14,6 +15,7 @@ internal sealed class OffsetsFollowers(MirrorOptions options) : IAsyncDisposable
         topic.IsIn(options.Region) ? topic.Replicas().Add(topic.Home).Remove(options.Region).Select(region => (topic.Tenant, region)) : []);
 
     private (object? Topics, LinkLayout Layout, bool IsActive) _seen = (null, LinkLayout.Empty, false);
+    private (object? Grants, object? Tenants) _readers;
     private HashSet<LinkRoute> _routes = [];
     private bool _isStopped;
 
@@ -29,10 +31,12 @@ internal sealed class OffsetsFollowers(MirrorOptions options) : IAsyncDisposable
 
             var (image, isActive) = (options.View.Image, options.IsActive());
             var layout = _seen.Layout.Follow(image);
-            if (!ReferenceEquals(image.Topics, _seen.Topics) || layout != _seen.Layout || isActive != _seen.IsActive)
+            (object?, object?) readers = image.Grants.IsEmpty ? default : (image.Grants, image.Tenants.Tenants);
+            if (!ReferenceEquals(image.Topics, _seen.Topics) || layout != _seen.Layout || isActive != _seen.IsActive || readers != _readers)
             {
-                _seen = (image.Topics, layout, isActive);
-                _routes = layout.OffsetRoutesTo(options.Region, options.Process, isActive, _sources.In(image));
+                (_seen, _readers) = ((image.Topics, layout, isActive), readers);
+                var sources = _sources.In(image).Concat(OffsetRoutes.SourcesOfReaders(image, options.Region));
+                _routes = layout.OffsetRoutesTo(options.Region, options.Process, isActive, sources);
             }
 
             var wanted = _routes.Select(route => (Route: route, Cluster: options.AddressOf(route.Destination.Cluster)!)).Where(static key => key.Cluster is not null).ToList();

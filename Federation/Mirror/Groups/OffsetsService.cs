@@ -132,7 +132,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
                 throw new IOException("it has got another owner, address or credential");
             }
 
-            var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit.Topic, route) && !InternalGroups.Contains(commit.Group));
+            var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit, route) && !InternalGroups.Contains(commit.Group));
             await WriteAsync(stream, log, wanted, cancel).ConfigureAwait(false);
 
             // Positions are sent last, after all commits before them.
@@ -167,8 +167,8 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
                 if (await poll.TryReadAsync(cancel).ConfigureAwait(false))
                 {
                     end.NewTopicsSent = hasNewTopics && request.NewTopics.All(topic => IsShared(topic, route));
-                    var shared = poll.Commits.ToSend.Where(commit => IsShared(commit.Topic, route)).ToList();
-                    var starts = shares.TakeChanged(poll.Brokers).Where(commit => IsShared(commit.Topic, route));
+                    var shared = poll.Commits.ToSend.Where(commit => IsShared(commit, route)).ToList();
+                    var starts = shares.TakeChanged(poll.Brokers).Where(commit => IsShared(commit, route));
                     await WriteAsync(stream, log, shared.Except(sent).Concat(starts), cancel).ConfigureAwait(false);
                     (sent, hasNewTopics) = (shared, hasNewTopics && !end.NewTopicsSent);
                 }
@@ -228,15 +228,18 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     }
 
     /// <summary>Reads a whole log, and returns its last commits for some topics. Null: they cannot all be read now.</summary>
-    private static async Task<IEnumerable<GroupCommit>?> ReadStoredAsync(
+    private async Task<IEnumerable<GroupCommit>?> ReadStoredAsync(
         OffsetsLog past, HashSet<string> topics, IServerStreamWriter<Commits> stream, CancellationToken cancel)
     {
+        var image = options.View.Image;
+        bool IsWanted(GroupCommit commit) => OffsetRoutes.KeyOf(image, commit) is { } key && topics.Contains(key);
+
         var stored = new Dictionary<(string Group, string Topic, int Partition), GroupCommit>();
         var isCurrent = await past.FindAsync().ConfigureAwait(false);
         while (isCurrent && !past.IsFinished)
         {
             (var commits, isCurrent) = await past.ReadAsync().ConfigureAwait(false);
-            foreach (var commit in commits.Where(commit => topics.Contains(commit.Topic) && !InternalGroups.Contains(commit.Group)))
+            foreach (var commit in commits.Where(commit => IsWanted(commit) && !InternalGroups.Contains(commit.Group)))
             {
                 // The log may still have the commits of groups that were deleted.
                 if (commit.IsRemoval)
@@ -274,7 +277,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         // A group that is hidden from the cluster's owner may read its topics.
         var prefix = (options.GroupsOf() ?? log.Cluster.ImportedTenant) is { } owner ? QualifiedName.PrefixOf(owner) : "";
         commits = commits.Where(commit => commit.Group.StartsWith(prefix, StringComparison.Ordinal));
-        foreach (var commit in CommitRules.ForPresentTopics(commits, options.View.Image).Select(OffsetsMessages.ToMessage))
+        foreach (var commit in CommitRules.SentBy(options.Region, commits, options.View.Image).Select(OffsetsMessages.ToMessage))
         {
             message.Commits_.Add(commit);
             bytes += commit.CalculateSize();
@@ -301,6 +304,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         return message;
     }
 
-    private bool IsShared(string topic, LinkRoute route) =>
-        options.View.Image is var image && image.Topics.TryGetValue(topic, out var shared) && shared.IsIn(route.Destination.Region) && route.Serves(image, shared.Tenant);
+    private bool IsShared(string key, LinkRoute route) => route.Carries(options.View.Image, key);
+
+    private bool IsShared(GroupCommit commit, LinkRoute route) => route.Carries(options.View.Image, commit);
 }

@@ -52,7 +52,7 @@ internal sealed class ClusterPart : IRegionPart
         var started = new TaskCompletionSource<BrokerNode[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         var check = new StartCheck(
             context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock,
-            context.Logger("homes"), hasEmptyDisk: roles.Any(static role => !BrokerNode.HasLogs(role.DataFolder)));
+            context.Logger("homes"), hasEmptyDisk: roles.Any(static role => !BrokerNode.HasLogs(role.DataFolder)), region.Ledger);
 
         // It sees all topics: a cluster that a tenant is moved to must not compact them before other regions have their records.
         var cleanable = new CleanableEnds(context.Region, region.Ledger, cluster, context.Federation.Peers.Find, context.Clock)

@@ -107,7 +107,8 @@ public sealed class ReturningGroupsTests
         Assert.False(AwaitsAfter(groups, seconds: 2 * 60));
     }
 
-    private ReturningGroups Start(bool hasEmptyDisk) => new(_driver.Machine, _ledger.Image, id => _isHeld && id == OrdersId, hasEmptyDisk);
+    private ReturningGroups Start(bool hasEmptyDisk) =>
+        new(_driver.Machine, _ledger.Image, id => _isHeld && id == OrdersId, hasEmptyDisk, () => _ledger.Image);
 
     private bool AwaitsAfter(ReturningGroups groups, int seconds)
     {

@@ -20,10 +20,13 @@ namespace Tests.World;
 /// One tenant sends the same random requests to two federations: in one it is alone, in the other there is another tenant. During the first half of the traces, the
 /// other tenant works with its own topics, groups and transactions. During the second half, it is hostile: it also uses the first tenant's names. The answers must be equal, and
 /// contain no data of the other tenant. TRACES sets the number of traces (default 60), SEED repeats a run.
+/// The other tenant shares a topic with a third one, which acts in the same way. At the end, the first tenant attaches it too.
 /// </summary>
 public sealed class NonInterferenceTests(ITestOutputHelper output)
 {
     private const int Steps = 12;
+    private const string Offered = "offered";
+    private const string Alias = "theirs";
     private static readonly string[] Topics = ["orders", "refunds", "a.b_c", "x"];
     private static readonly string[] Groups = ["billing", "g"];
 
@@ -52,12 +55,16 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         await alone.StartAsync();
         await shared.StartAsync();
         await using var other = await OtherTenant.CreateAsync(shared, new Prng(seed + 1_000_000), Topics, Groups);
-        await using var first = new Caller(alone);
-        await using var second = new Caller(shared, answer => Assert.Null(other.FindIn(answer)));
+        await using var reader = await OtherTenant.CreateAsync(shared, new Prng(seed + 2_000_000), Topics, Groups);
+        await CreateOfferedAsync(shared, other.Name);
+        await ShareAsync(shared, other.Name, reader.Name, alias: Topics[0]);
+        var offered = await ReadOfferedAsync(shared, other.Name);
+        await using var first = new Caller(alone.Gateway("eu"));
+        await using var second = new Caller(shared.Gateway("eu"), answer => Assert.Null(other.FindIn(answer) ?? reader.FindIn(answer)));
         using var served = await (await first.ConnectAsync()).CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), 0);
         var versions = served.Message.ApiKeys.ToDictionary(api => (ApiKey)api.ApiKey, api => (Min: (int)api.MinVersion, Max: (int)api.MaxVersion));
         var half = traces / 2;
-        await other.StartAsync(isHostile: false);
+        await Task.WhenAll(other.StartAsync(isHostile: false), reader.StartAsync(isHostile: true));
         for (var trace = 0; trace < traces; trace++)
         {
             if (trace == half)
@@ -67,8 +74,20 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
                 await other.StartAsync(isHostile: true);
             }
 
-            await CompareAsync(first, second, versions, seed + (ulong)trace);
+            await CompareAsync(first, second, versions, Topics, seed + (ulong)trace);
         }
+
+        // A reader gets the same answers as that of an idle owner, which has another name, no other topic and no other reader.
+        await alone.FedAsync("tenant", "create", "idle");
+        await CreateOfferedAsync(alone, "idle");
+        await Task.WhenAll(ShareAsync(alone, "idle", "demo", Alias), ShareAsync(shared, other.Name, "demo", Alias));
+        Assert.Contains(Convert.ToHexStringLower("for readers"u8), await second.CallAsync(ApiKey.Fetch, 12, FetchOf(Alias)));
+        for (var trace = traces; trace < traces + half; trace++)
+        {
+            await CompareAsync(first, second, versions, [Alias, Alias, Topics[0]], seed + (ulong)trace);
+        }
+
+        Assert.Equal(offered, await ReadOfferedAsync(shared, other.Name));
 
         var hostile = await other.StopAsync();
         output.WriteLine($"{traces - half} traces beside a hostile tenant, which did {hostile} actions, also with the first tenant's names");
@@ -77,13 +96,48 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         Assert.True(first.Closed < answers / 10, $"{first.Closed} of {answers} requests closed the connection");
     }
 
+    private static async Task CreateOfferedAsync(FederationProcess federation, string owner)
+    {
+        await federation.FedAsync("topic", "create", Offered, "--tenant", owner, "--partitions", "2", "--home", "eu");
+        var batch = new RecordBatchBuilder();
+        batch.Append(RecordTimeMs, default, "for readers"u8.ToArray());
+        await using var broker = new Caller(federation.Broker("eu"));
+        await broker.CallAsync(ApiKey.Produce, 9, new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = 300_000,
+            TopicData = [new() { Name = $"{owner}.{Offered}", PartitionData = [new() { Records = new WireRecords(batch.Build()) }] }],
+        });
+    }
+
+    private static async Task ShareAsync(FederationProcess federation, string owner, string reader, string alias)
+    {
+        await federation.FedAsync("topic", "grant", Offered, "--tenant", owner, "--to", reader);
+        await federation.FedAsync("topic", "attach", $"{owner}/{Offered}", "--tenant", reader, "--as", alias);
+    }
+
+    /// <summary>The records, partitions and settings of the shared topic, as its broker has them.</summary>
+    private static async Task<string> ReadOfferedAsync(FederationProcess federation, string owner)
+    {
+        await using var broker = new Caller(federation.Broker("eu"));
+        var name = $"{owner}.{Offered}";
+        var settings = new DescribeConfigsRequest();
+        settings.Resources.Add(new() { ResourceType = 2, ResourceName = name, ConfigurationKeys = null });
+        return await broker.CallAsync(ApiKey.Fetch, 12, FetchOf(name)) + await broker.CallAsync(ApiKey.DescribeConfigs, 4, settings)
+            + await broker.CallAsync(ApiKey.Metadata, 12, MetadataLookUp.Of([name]));
+    }
+
+    private static FetchRequest FetchOf(string topic) =>
+        new() { Topics = [new() { Topic = topic, Partitions = [new() { PartitionMaxBytes = 1_000_000 }, new() { Partition = 1 }] }] };
+
     /// <summary>Sends one trace to both federations, and compares the answers.</summary>
-    private static async Task CompareAsync(Caller first, Caller second, Dictionary<ApiKey, (int Min, int Max)> versions, ulong seed)
+    private static async Task CompareAsync(
+        Caller first, Caller second, Dictionary<ApiKey, (int Min, int Max)> versions, string[] topics, ulong seed)
     {
         var chance = new Prng(seed);
         for (var step = 0; step < Steps; step++)
         {
-            foreach (var (key, request) in chance.Chance(0.15) ? TransactionRequests(chance) : [Request(chance)])
+            foreach (var (key, request) in chance.Chance(0.15) ? TransactionRequests(chance, topics) : [Request(chance, topics)])
             {
                 await SendAsync(step, key, request);
             }
@@ -103,9 +157,9 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         }
     }
 
-    private static (ApiKey Key, IWireMessage Request) Request(Prng chance)
+    private static (ApiKey Key, IWireMessage Request) Request(Prng chance, string[] topics)
     {
-        var topic = Topics[chance.Next(Topics.Length)];
+        var topic = topics[chance.Next(topics.Length)];
         var group = Groups[chance.Next(Groups.Length)];
         var partition = chance.Next(3);
         if (chance.Chance(0.15))
@@ -168,9 +222,9 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
     /// A part of a transaction, which stays open during later steps. It has offsets but no records, because records and markers would contain the producer id. The
     /// description at the end waits until its markers are written.
     /// </summary>
-    private static List<(ApiKey Key, IWireMessage Request)> TransactionRequests(Prng chance)
+    private static List<(ApiKey Key, IWireMessage Request)> TransactionRequests(Prng chance, string[] topics)
     {
-        var (topic, id) = (Topics[chance.Next(Topics.Length)], Groups[0]);
+        var (topic, id) = (topics[chance.Next(topics.Length)], Groups[0]);
         List<(ApiKey Key, IWireMessage Request)> requests = chance.Next(6) switch
         {
             0 => [(ApiKey.InitProducerId, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 900_000 })],
@@ -309,7 +363,7 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
 
     /// <summary>The first tenant's client in one of the federations. A closed connection is an answer, too.</summary>
     /// <param name="check">Receives the bytes of every answer, also of those after which the request is sent again.</param>
-    private sealed class Caller(FederationProcess federation, Action<byte[]>? check = null) : IAsyncDisposable
+    private sealed class Caller(string server, Action<byte[]>? check = null) : IAsyncDisposable
     {
         private FrameClient? _client;
 
@@ -332,7 +386,7 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
                 return _client;
             }
 
-            var address = new Uri($"kafka://{federation.Gateway("eu")}");
+            var address = new Uri($"kafka://{server}");
             return _client = await FrameClient.ConnectAsync(address.Host, address.Port, "trace");
         }
 

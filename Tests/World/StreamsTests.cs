@@ -6,10 +6,11 @@ using Xunit;
 
 namespace Tests.World;
 
-/// <summary>Runs Samples/CountOrders.java, a Kafka Streams application with exactly_once_v2, in a bundle and with a policy.</summary>
+/// <summary>Runs Samples/CountOrders.java, a Kafka Streams application with exactly_once_v2, in several settings.</summary>
 public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const string Orders = "orders";
+    private const string Sales = "sales";
     private const string Totals = "billing-totals";
     private const int Partitions = 3;
     private const int Customers = 20;
@@ -69,6 +70,7 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
         output.WriteLine($"{orders.Read().Count} orders, {totals.Read().Count} updates of their counts");
     }
 
+    /// <summary>The application reads another tenant's topic, and counts only the committed records.</summary>
     [Fact]
     public async Task With_the_policy_the_topics_of_an_application_are_mirrored_without_a_further_command()
     {
@@ -78,11 +80,10 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
         _tenant = await _federation.NewTenantAsync();
         await _federation.FedAsync("us", "policy", "set", _tenant.Credential.Tenant, "mirrors=us");
         using var home = new AdminClientBuilder(_tenant.Client("eu")).Build();
-        await home.CreateTopicsAsync(
-            [new() { Name = Orders, NumPartitions = Partitions }, new() { Name = Totals, NumPartitions = Partitions }]);
+        await home.CreateTopicsAsync([new() { Name = Totals, NumPartitions = Partitions }]);
+        using var producer = await ShareOrdersAsync();
         await using var application = await StartAsync("eu", libraries);
-        using var producer = NewProducer("eu");
-        Write(producer, "eu");
+        AbortAndCommit(producer);
 
         using var mirror = new AdminClientBuilder(_tenant.Client("us")).Build();
         List<string> topics = [];
@@ -94,7 +95,29 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
         {
             using var records = new CommittedRecords(_tenant.Client("us"), topic, Partitions);
             await Wait.UntilClientSeesAsync(() => records.Read().Count == Customers, () => $"{topic}: {application}\n{_federation.Output}");
+            Assert.All(records.Read().Where(static record => record.Topic == Totals), static total => Assert.Equal(1, Count(total)));
         }
+    }
+
+    [Fact(Explicit = true)]
+    public async Task An_application_counts_the_committed_records_of_another_tenants_topic_once_although_it_is_killed()
+    {
+        const string quickRestart = "consumer.group.instance.id=only";
+        RealParts.Program("javac");
+        var libraries = Path.Combine(Path.GetDirectoryName(RealParts.SharedFile("peers/kafka/README.md"))!, "libs", "*");
+        await _federation.StartAsync();
+        _tenant = await _federation.NewTenantAsync();
+        await _tenant.FedAsync("eu", "topic", "create", Totals, "--partitions", $"{Partitions}", "--home", "eu");
+        using var producer = await ShareOrdersAsync();
+        using var totals = new CommittedRecords(_tenant.Client("eu"), Totals, Partitions);
+        for (var round = 1; round <= 2; round++)
+        {
+            AbortAndCommit(producer);
+            await using var application = await StartAsync("eu", libraries, quickRestart);
+            await Wait.UntilClientSeesAsync(() => totals.Read().Count >= round * Customers, () => $"{application}\n{_federation.Output}");
+        }
+
+        Assert.All(totals.Read().GroupBy(static total => total.Message.Key), static all => Assert.Equal([1, 2], all.Select(Count)));
     }
 
     public async ValueTask DisposeAsync()
@@ -108,19 +131,44 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
     private static string Describe(IEnumerable<KeyValuePair<string, int>> counts) => string.Join(' ', counts.Select(static count => $"{count.Key}={count.Value}").Order());
 
     /// <summary>One order of each customer, in all partitions.</summary>
-    private static void Write(IProducer<string, string> producer, string region)
+    private static void Write(IProducer<string, string> producer, string region, string topic = Orders)
     {
         for (var i = 0; i < Customers; i++)
         {
-            producer.Produce(new TopicPartition(Orders, i % Partitions), new() { Key = region, Value = $"customer{i}" });
+            producer.Produce(new TopicPartition(topic, i % Partitions), new() { Key = region, Value = $"customer{i}" });
         }
+    }
+
+    /// <summary>Writes the orders twice, and commits only the second transaction.</summary>
+    private static void AbortAndCommit(IProducer<string, string> producer)
+    {
+        foreach (var end in new Action<TimeSpan>[] { producer.AbortTransaction, producer.CommitTransaction })
+        {
+            producer.BeginTransaction();
+            Write(producer, "eu", Sales);
+            Assert.Equal(0, producer.Flush(Wait.Limit));
+            end(Wait.Limit);
+        }
+    }
+
+    /// <summary>Attaches a new tenant's topic as the orders. Returns a transactional producer of that tenant.</summary>
+    private async Task<IProducer<string, string>> ShareOrdersAsync()
+    {
+        var owner = await _federation.NewTenantAsync();
+        await owner.FedAsync("eu", "topic", "create", Sales, "--partitions", $"{Partitions}", "--home", "eu", "--mirror", "us");
+        await owner.FedAsync("eu", "topic", "grant", Sales, "--to", _tenant.Name);
+        await _tenant.FedAsync("eu", "topic", "attach", $"{owner.Name}/{Sales}", "--as", Orders);
+        var producer = new ProducerBuilder<string, string>(new ProducerConfig(owner.Client("eu")) { TransactionalId = Sales })
+            .SetLogHandler(static (_, _) => { }).Build();
+        producer.InitTransactions(Wait.Limit);
+        return producer;
     }
 
     private IProducer<string, string> NewProducer(string region) =>
         new ProducerBuilder<string, string>(new ProducerConfig(_tenant.Client(region)) { EnableIdempotence = true }).SetLogHandler(static (_, _) => { }).Build();
 
     /// <summary>Starts the application without local state, as on a new machine.</summary>
-    private async Task<ServerProcess> StartAsync(string region, string libraries)
+    private async Task<ServerProcess> StartAsync(string region, string libraries, string setting = "")
     {
         var settings = Path.Combine(_folder, $"{region}.properties");
         await File.WriteAllTextAsync(settings, $"""
@@ -130,6 +178,7 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
             ssl.truststore.type=PEM
             ssl.truststore.location={Path.Combine(_federation.Certificates!, "authority.pem")}
             state.dir={Path.Combine(_folder, region)}
+            {setting}
             """);
         return new([
             "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", $"-Djava.io.tmpdir={_folder}", "-Dlog4j2.level=WARN", "-cp", libraries,

@@ -19,7 +19,7 @@ internal sealed record AttachedTopic(string Alias, string ClusterName, Guid Clus
     /// </summary>
     public Guid AliasId { get; } = new(SHA256.HashData(Encoding.UTF8.GetBytes($"{ClusterId}/{Alias}")).AsSpan(0, 16));
 
-    /// <summary>The cluster's replica is not ready. Members keep their partitions, and requests for records and offsets are retried.</summary>
+    /// <summary>The cluster's replica is not ready. Members keep their partitions, and clients retry their requests.</summary>
     public bool IsPaused { get; init; }
 }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Federation.Core.Homes;
 using Federation.Core.Tenancy;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -30,7 +31,8 @@ public sealed partial class AttachedTopicTests
         async Task AssertOffsetsAsync(string[] names, Guid[] ids)
         {
             var all = new OffsetFetchRequest { Groups = [new() { GroupId = Group, Topics = null }] };
-            var (byName, byId) = (await Reader.CallAsync<OffsetFetchResponse>(9, all), await Reader.CallAsync<OffsetFetchResponse>(10, all));
+            var byName = await Reader.CallAsync<OffsetFetchResponse>(9, all);
+            var byId = await Reader.CallAsync<OffsetFetchResponse>(10, all);
             Assert.Equal(names, byName.Groups[0].Topics.Select(static topic => topic.Name).Order());
             Assert.Equal(ids.Order(), byId.Groups[0].Topics.Select(static topic => topic.TopicId).Order());
         }
@@ -108,6 +110,36 @@ public sealed partial class AttachedTopicTests
     }
 
     [Fact]
+    public async Task A_member_that_is_still_subscribed_never_gets_the_id_of_a_topic_that_is_not_attached()
+    {
+        await _tenants.AttachAsync();
+        var beat = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = Group, MemberId = Member, RebalanceTimeoutMs = 60_000, TopicPartitions = [], SubscribedTopicNames = [Alias],
+        };
+        ConsumerGroupHeartbeatResponse answer = new();
+        await Wait.UntilAsync(async () => (await BeatAsync()).Assignment?.TopicPartitions.Count == 1);
+
+        // The new connection does not know the subscription, and the new partition causes a new assignment.
+        await Reader.DisconnectAsync();
+        _tenants.Ledger.Do(new FederationCommand.DetachTopic(Reader.Name, Alias));
+        var grow = new CreatePartitionsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "orders", Count = 2, Assignments = null }] };
+        await Owner.CallAsync<CreatePartitionsResponse>(3, grow);
+        await Wait.UntilAsync(async () => (await BeatAsync()).Assignment is not null);
+        Assert.Empty(answer.Assignment!.TopicPartitions);
+
+        await _tenants.AttachAsync();
+        Assert.Equal(ErrorCode.FencedMemberEpoch, (ErrorCode)(await BeatAsync()).ErrorCode);
+
+        async Task<ConsumerGroupHeartbeatResponse> BeatAsync()
+        {
+            answer = await Reader.CallAsync<ConsumerGroupHeartbeatResponse>(1, beat);
+            beat = new() { GroupId = Group, MemberId = Member, MemberEpoch = answer.MemberEpoch };
+            return answer;
+        }
+    }
+
+    [Fact]
     public async Task A_share_group_parks_records_under_the_alias_and_its_session_loses_a_revoked_topic()
     {
         const sbyte reject = 3;
@@ -115,7 +147,8 @@ public sealed partial class AttachedTopicTests
         await Reader.CreateAsync("dlq.g", DeadLetter.EnableSetting);
         var settings = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = ResourceTypes.Group, ResourceName = Group };
         settings.Configs = [new() { Name = DeadLetter.TopicSetting, Value = "dlq.g" }];
-        await Reader.CallAsync<IncrementalAlterConfigsResponse>(1, new IncrementalAlterConfigsRequest { Resources = [settings] });
+        var alter = new IncrementalAlterConfigsRequest { Resources = [settings] };
+        Assert.Null((await Reader.CallAsync<IncrementalAlterConfigsResponse>(1, alter)).Responses[0].ErrorMessage);
 
         // All brokers know the setting when they have a later topic.
         await Reader.CreateAsync("later");
@@ -128,7 +161,7 @@ public sealed partial class AttachedTopicTests
         await Wait.UntilAsync(async () => (offset = (await FetchAsync())?.AcquiredRecords.FirstOrDefault()?.FirstOffset) is not null);
         fetch.Topics[0].Partitions[0].AcknowledgementBatches =
             [new() { FirstOffset = offset!.Value, LastOffset = offset.Value, AcknowledgeTypes = [reject] }];
-        await FetchAsync();
+        Assert.Equal(0, (await FetchAsync())!.AcknowledgeErrorCode);
         await Wait.UntilAsync(async () =>
             Encoding.Latin1.GetString((await Reader.ReadAsync("dlq.g")).Records.Memory.Span).Contains(Alias, StringComparison.Ordinal));
 

@@ -105,8 +105,9 @@ internal sealed class SharingTenants : IAsyncDisposable
 
         public async Task<ErrorCode> WriteAsync(string topic, Guid id = default)
         {
+            var batch = PartitionWorld.Batch(timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             var request = new ProduceRequest { Acks = -1, TimeoutMs = 30_000 };
-            request.TopicData = [new() { Name = topic, TopicId = id, PartitionData = [new() { Records = new(PartitionWorld.Batch()) }] }];
+            request.TopicData = [new() { Name = topic, TopicId = id, PartitionData = [new() { Records = new(batch) }] }];
             return (ErrorCode)(await CallAsync<ProduceResponse>(VersionFor(id), request)).Responses[0].PartitionResponses[0].ErrorCode;
         }
 

@@ -82,7 +82,8 @@ public partial class TenantMatrixTests
 
     /// <summary>A DeleteTopics request of the matrix has a name beside the id. Brokers refuse that.</summary>
     private static bool IsRefused(ApiKey key, Kind kind, List<string> seen, string gets) =>
-        (seen.Count == 0 && gets == $"{ErrorCode.TopicAuthorizationFailed}") || (key, kind.Meaning) is (ApiKey.DeleteTopics, Meaning.TopicId);
+        (seen.Count == 0 && gets == $"{ErrorCode.TopicAuthorizationFailed}")
+        || (key, kind.Meaning) is (ApiKey.DeleteTopics, Meaning.TopicId);
 
     private static IEnumerable<(ApiKey Key, short Version, Kind Kind)> TopicFields() =>
         from api in ServedApis.All

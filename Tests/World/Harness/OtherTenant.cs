@@ -40,6 +40,8 @@ internal sealed class OtherTenant : IAsyncDisposable
         _groups = groups;
     }
 
+    public string Name => _name;
+
     /// <summary>Creates the tenant in a federation with the region eu.</summary>
     /// <param name="topics">The names of the first tenant's topics.</param>
     /// <param name="groups">The names of the first tenant's groups.</param>

@@ -17,6 +17,7 @@ using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Service.Grants;
 using SchemaRegistry.Service.Http;
 using SchemaRegistry.Service.Importing;
+using SchemaRegistry.Service.Keys;
 using SchemaRegistry.Service.Linking;
 using SchemaRegistry.Service.Log;
 using SchemaRegistry.Service.State;
@@ -97,6 +98,9 @@ public sealed record RegistryOptions
 
     /// <summary>Finds a shared topic by its reader and its alias; null if there is none. From any thread; must not throw.</summary>
     internal Func<string, string, SharedTopic?> SharedTopicOf { get; init; } = static (_, _) => null;
+
+    /// <summary>What protects a tenant's encryption keys; null if its log has no mirrors.</summary>
+    internal Func<string, IKeyGuard?> KeyGuardOf { get; init; } = static _ => null;
 
     public Clock Clock { get; init; } = Clock.System;
 
@@ -272,7 +276,11 @@ public sealed class RegistryNode : IAsyncDisposable
         var mayExportTo = options.MayExportTo ?? (_ => options.Directory.IsOpen);
         var probe = new OwnRegistryProbe(probing, options.ExporterProbeTimeout, options.Clock.Provider);
         var exporters = new ExporterRunner(registry, () => options.OpenLog(tenant), Home, exporting, probe, mayExportTo, options.Clock);
-        return new(registry, exporters, Home) { OldLog = new(registry, () => options.OldRegistryOf(tenant), Home, regions, options.Clock) };
+        return new(registry, exporters, Home)
+        {
+            OldLog = new(registry, () => options.OldRegistryOf(tenant), Home, regions, options.Clock),
+            Keys = new(registry, options.KeyGuardOf(tenant), Home),
+        };
     }
 
     /// <summary>

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Federation.Cli.Schemas;
 
-/// <summary>`fed schema export`: all versions with their ids, deleted ones too, and all settings, into one file.</summary>
+/// <summary>`fed schema export`: all versions with their ids, deleted ones too, all settings and keys, into one file.</summary>
 internal static class ExportCommand
 {
     private const string DefaultName = "schemas.jsonl";
@@ -30,6 +30,12 @@ internal static class ExportCommand
                 path = Directory.Exists(path) ? Path.Combine(path, DefaultName) : path;
                 WriteWhole(file, path);
                 var report = new ExportReport(path, file.Schemas.Count, file.Schemas.Count(schema => schema.Deleted == true), file.Settings.Count);
+                if (file.Keys.Count > 0)
+                {
+                    report = report with { Keys = file.Keys.Count };
+                    session.Say($"encryption keys in the file: {file.Keys.Count}");
+                }
+
                 Output.Print(report, RegistryJson.Plain.ExportReport, session.Format, ["FILE", "SCHEMAS", "OF THEM DELETED", "SETTINGS"],
                     [[path, $"{report.Schemas}", $"{report.Deleted}", $"{report.Settings}"]], session.Out);
                 return ExitCode.Ok;
@@ -74,7 +80,25 @@ internal static class ExportCommand
         }
 
         var progress = new ProgressLine(session.Error, "settings", names.Count);
-        return new ExportFile(ordered, await reader.AllAsync(names, progress, session.Cancel).ConfigureAwait(false));
+        return new ExportFile(ordered, await reader.AllAsync(names, progress, session.Cancel).ConfigureAwait(false))
+        {
+            Keys = await KeysAsync(session, search, ordered).ConfigureAwait(false),
+        };
+    }
+
+    /// <summary>Other registries may refuse /dek-registry in any way. That only fails the export if a schema needs keys.</summary>
+    private static async Task<List<ExportedKey>> KeysAsync(SchemaSession session, string search, List<ExportLine> schemas)
+    {
+        var encrypts = schemas.Exists(static line => line.RuleSet?.GetRawText().Contains("\"ENCRYPT", StringComparison.Ordinal) == true);
+        try
+        {
+            return await new KeyExport(session.Registry, session.Cancel).ReadAsync(search).ConfigureAwait(false);
+        }
+        catch (CliException e) when (!encrypts)
+        {
+            session.Say($"no schema encrypts, and encryption keys are not exported: {e.Message}");
+            return [];
+        }
     }
 
     private static string ContextName(string context) => context == SubjectText.DefaultContext ? "" : $":{context}:";
@@ -109,4 +133,4 @@ internal static class ExportCommand
 }
 
 /// <summary>What `fed schema export -o json` prints.</summary>
-internal sealed record ExportReport(string File, int Schemas, int Deleted, int Settings);
+internal sealed record ExportReport(string File, int Schemas, int Deleted, int Settings, int? Keys = null);

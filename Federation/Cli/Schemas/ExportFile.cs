@@ -7,7 +7,8 @@ namespace Federation.Cli.Schemas;
 
 /// <summary>
 /// One line of an export. The first line has the format ("registry"), the last one the numbers of schemas and settings ("end"), so that readers detect an
-/// incomplete file. Between them are "schema" lines, each after the schemas that it refers to, then "config" and "mode" lines.
+/// incomplete file. Between them are "schema" lines, each after the schemas that it refers to, then
+/// "config", "mode" and "key" lines.
 /// </summary>
 internal sealed record ExportLine
 {
@@ -38,6 +39,11 @@ internal sealed record ExportLine
 
     /// <summary>Of the last line.</summary>
     public int? Settings { get; init; }
+
+    /// <summary>Of the last line; absent for none.</summary>
+    public int? Keys { get; init; }
+
+    public ExportedKey? Key { get; init; }
 }
 
 /// <summary>A whole registry in a file of JSON lines: it can be searched, compared by lines and kept in version control.</summary>
@@ -46,6 +52,7 @@ internal sealed record ExportFile(IReadOnlyList<ExportLine> Schemas, IReadOnlyLi
     public const string SchemaKind = "schema";
     public const string ConfigKind = "config";
     public const string ModeKind = "mode";
+    private const string KeyKind = "key";
     private const string FirstKind = "registry";
     private const string LastKind = "end";
 
@@ -55,15 +62,19 @@ internal sealed record ExportFile(IReadOnlyList<ExportLine> Schemas, IReadOnlyLi
     /// <summary>The longest line. A schema has up to 1 MB, and six times that if each character is escaped, plus metadata and rules.</summary>
     private const int MaxLineChars = 16 * 1024 * 1024;
 
+    /// <summary>The encryption keys. Earlier releases refuse a file that has any.</summary>
+    public IReadOnlyList<ExportedKey> Keys { get; init; } = [];
+
     public void Write(TextWriter to)
     {
         WriteLine(to, new ExportLine { Kind = FirstKind, Format = CurrentFormat });
-        foreach (var line in Schemas.Concat(Settings))
+        foreach (var line in Schemas.Concat(Settings).Concat(Keys.Select(static key => new ExportLine { Kind = KeyKind, Key = key })))
         {
             WriteLine(to, line);
         }
 
-        WriteLine(to, new ExportLine { Kind = LastKind, Schemas = Schemas.Count, Settings = Settings.Count });
+        int? keys = Keys.Count > 0 ? Keys.Count : null;
+        WriteLine(to, new ExportLine { Kind = LastKind, Schemas = Schemas.Count, Settings = Settings.Count, Keys = keys });
     }
 
     /// <summary>Throws <see cref="CliException"/> with the line number if the file is not a complete export.</summary>
@@ -84,6 +95,7 @@ internal sealed record ExportFile(IReadOnlyList<ExportLine> Schemas, IReadOnlyLi
     {
         var schemas = new List<ExportLine>();
         var settings = new List<ExportLine>();
+        var keys = new List<ExportedKey>();
         ExportLine? last = null;
         var number = 0;
         var isFirst = true;
@@ -116,6 +128,11 @@ internal sealed record ExportFile(IReadOnlyList<ExportLine> Schemas, IReadOnlyLi
                 case ModeKind when line is { Subject: not null, Mode: not null }:
                     settings.Add(line);
                     break;
+                case KeyKind when line.Key is { IsComplete: true } key:
+                    keys.Add(key);
+                    break;
+                case LastKind when (line.Keys ?? 0) != keys.Count:
+                    throw Bad(path, number, $"{line.Keys ?? 0} keys were written, {keys.Count} are here");
                 case LastKind:
                     last = line;
                     break;
@@ -127,7 +144,7 @@ internal sealed record ExportFile(IReadOnlyList<ExportLine> Schemas, IReadOnlyLi
         return last is null ? throw Bad(path, number, isFirst ? "there is no export in it" : "the file ends too early")
             : last.Schemas != schemas.Count || last.Settings != settings.Count
                 ? throw Bad(path, number, $"{last.Schemas} schemas and {last.Settings} settings were written, {schemas.Count} and {settings.Count} are here")
-            : new ExportFile(schemas, settings);
+            : new ExportFile(schemas, settings) { Keys = keys };
     }
 
     private static void WriteLine(TextWriter to, ExportLine line)

@@ -19,15 +19,20 @@ internal static class ImportCommand
             file = session.Context is { } context ? Moved(file, context) : file;
             var isDryRun = session.Parsed.GetValue(dryRun);
             var plan = await ImportPlan.OfAsync(session.Registry, file, session.Cancel).ConfigureAwait(false);
-            if (plan.Conflicts.Count > 0)
+            var keys = await KeyImport.PlanAsync(session.Registry, file.Keys, session.Cancel).ConfigureAwait(false);
+            string[] conflicts = [.. plan.Conflicts, .. keys.Conflicts];
+            if (conflicts.Length > 0)
             {
-                Print(session, new ImportReport(isDryRun, plan.Present, 0, 0, 0, [], [.. plan.Conflicts]));
-                session.Say($"{plan.Conflicts.Count} conflicts; nothing was imported");
+                Print(session, new ImportReport(isDryRun, plan.Present, 0, 0, 0, [], conflicts));
+                session.Say($"{conflicts.Length} conflicts; nothing was imported");
                 return ExitCode.Conflict;
             }
 
+            // Keys first: a producer that finds its schema but no key creates another one.
+            await (isDryRun ? Task.CompletedTask : keys.RunAsync(session)).ConfigureAwait(false);
             var import = new RegistryImport(session.Registry, session.Error, isDryRun);
-            Print(session, await import.RunAsync(plan, file, session.Cancel).ConfigureAwait(false));
+            var report = await import.RunAsync(plan, file, session.Cancel).ConfigureAwait(false);
+            Print(session, report with { Keys = file.Keys.Count > 0 ? keys.Missing.Count : null });
             if (file.Settings.Any(static line => line.Mode?.StartsWith("READONLY", StringComparison.Ordinal) == true))
             {
                 session.Say("the file sets the mode READONLY. To register schemas there, set READWRITE with the registry's PUT /mode");
@@ -51,7 +56,8 @@ internal static class ImportCommand
     /// <summary>The export of one context, in another one. Settings for all contexts are not this one's.</summary>
     private static ExportFile Moved(ExportFile file, string context)
     {
-        string[] contexts = [.. file.Schemas.Select(line => SubjectText.ContextOf(line.Subject!)).Distinct()];
+        var subjects = file.Schemas.Select(line => line.Subject).Concat(file.Keys.Select(key => key.Subject)).OfType<string>();
+        string[] contexts = [.. subjects.Select(SubjectText.ContextOf).Distinct()];
         if (contexts.Length > 1)
         {
             throw new CliException(
@@ -61,7 +67,10 @@ internal static class ImportCommand
         var from = contexts.FirstOrDefault(SubjectText.DefaultContext);
         return new ExportFile(
             [.. file.Schemas.Select(line => Into(line) with { References = line.References?.Select(Reference).ToArray() })],
-            [.. file.Settings.Where(line => SubjectText.ContextOf(line.Subject!) == from).Select(Into)]);
+            [.. file.Settings.Where(line => SubjectText.ContextOf(line.Subject!) == from).Select(Into)])
+        {
+            Keys = [.. file.Keys.Select(key => key.IsKek ? key : key with { Subject = SubjectText.Moved(key.Subject!, context) })],
+        };
 
         ExportLine Into(ExportLine line) => line with { Subject = SubjectText.Moved(line.Subject!, context) };
 
@@ -77,6 +86,11 @@ internal static class ImportCommand
             [[$"{report.Present}", $"{report.Registered}", $"{report.Deleted}", $"{report.Settings}", $"{report.Conflicts.Length}"]], session.Out);
         if (!session.IsJson)
         {
+            if (report.Keys is { } keys)
+            {
+                session.Say($"encryption keys {(report.DryRun ? "to create" : "created")}: {keys}");
+            }
+
             foreach (var skipped in report.Skipped)
             {
                 session.Say($"{skipped} was left out: it is deleted and refers to a schema that does not exist any more");
@@ -96,4 +110,6 @@ internal static class ImportCommand
 /// <param name="Deleted">Versions that were softly deleted, as they are in the file.</param>
 /// <param name="Settings">Configs and modes that were changed.</param>
 /// <param name="Skipped">Softly deleted schemas that refer to what exists no more, so that no registry can read them.</param>
-internal sealed record ImportReport(bool DryRun, int Present, int Registered, int Deleted, int Settings, string[] Skipped, string[] Conflicts);
+/// <param name="Keys">Encryption keys that were created; null if the file has none.</param>
+internal sealed record ImportReport(
+    bool DryRun, int Present, int Registered, int Deleted, int Settings, string[] Skipped, string[] Conflicts, int? Keys = null);

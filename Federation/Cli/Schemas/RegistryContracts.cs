@@ -89,6 +89,7 @@ internal sealed record ModeBody(string Mode);
 [JsonSerializable(typeof(CheckReport))]
 [JsonSerializable(typeof(CheckManifest))]
 [JsonSerializable(typeof(DiffReport))]
+[JsonSerializable(typeof(ExportedKey))]
 [JsonSerializable(typeof(ExportLine))]
 [JsonSerializable(typeof(ExportReport))]
 [JsonSerializable(typeof(ImportReport))]

@@ -32,6 +32,7 @@ internal static class ControlEntry
         ("nodeRemoved", typeof(FederationRecord.NodeRemoved)),
         ("rolesClaimed", typeof(FederationRecord.RolesClaimed)),
         ("linkProcessesChanged", typeof(FederationRecord.LinkProcessesChanged)),
+        ("keyFingerprintsChanged", typeof(FederationRecord.KeyFingerprintsChanged)),
         ("linkLimitSet", typeof(FederationRecord.LinkLimitSet)),
         ("grantSet", typeof(FederationRecord.GrantSet)),
         ("grantEnded", typeof(FederationRecord.GrantEnded)),
@@ -153,6 +154,7 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.NodeRemoved))]
 [JsonSerializable(typeof(FederationRecord.RolesClaimed))]
 [JsonSerializable(typeof(FederationRecord.LinkProcessesChanged))]
+[JsonSerializable(typeof(FederationRecord.KeyFingerprintsChanged))]
 [JsonSerializable(typeof(FederationRecord.LinkLimitSet))]
 [JsonSerializable(typeof(FederationRecord.GrantSet))]
 [JsonSerializable(typeof(FederationRecord.GrantEnded))]

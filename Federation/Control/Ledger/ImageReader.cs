@@ -90,6 +90,9 @@ internal static class ImageReader
                 case nameof(FederationImage.LinkProcesses):
                     image = image with { LinkProcesses = ReadPart(ref reader, image.LinkProcesses) };
                     break;
+                case nameof(FederationImage.KeyFingerprints):
+                    image = image with { KeyFingerprints = ReadPart(ref reader, image.KeyFingerprints) };
+                    break;
                 case nameof(FederationImage.LinkLimits):
                     image = image with { LinkLimits = ReadPart(ref reader, image.LinkLimits) };
                     break;

@@ -61,6 +61,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.TransactionAwaited or FederationRecord.HomeFenced { RaisesStart: true } => Guarantees,
         FederationRecord.ClusterImported { Excluded: not null } => Guarantees,
         FederationRecord.TenantMoveBegun { Options.NewTopics: not null } => Guarantees,
+        FederationRecord.KeyFingerprintsChanged => Guarantees,
         FederationRecord.GroupChanged => Groups,
         FederationRecord.TenantMoveBegun { Options.Continues: true } => Guarantees,
         FederationRecord.SharedCopyNoted => Guarantees,

@@ -28,7 +28,7 @@ public sealed class ClusterImages
     public static bool Differ(FederationImage before, FederationImage after) => after.Scope is null || before != after with
     {
         Version = before.Version, CompletedCommands = before.CompletedCommands, Events = before.Events, Leases = before.Leases, LastUses = before.LastUses,
-        Onboardings = before.Onboardings, SignIns = before.SignIns,
+        Onboardings = before.Onboardings, SignIns = before.SignIns, KeyFingerprints = before.KeyFingerprints,
     };
 
     /// <summary>A cluster's image. That of a region's only cluster is the whole image. A cluster that is no member has no tenants.</summary>

@@ -26,6 +26,12 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "older-region-problem", Severity.Warning, "The region runs an older version, which names no remedy: see its log, and the runbooks in the documentation.");
 
     // The old schema registries of imported tenants.
+    public static readonly FindingKind EncryptionKeysCollide = new(
+        "encryption-keys-collide",
+        Severity.Critical,
+        "Nothing was overwritten. Keep each consumer at the registry of its producers. When no needed record is encrypted with the "
+        + "tenant's own key, delete that key permanently. The old registry's key is then imported.");
+
     public static readonly FindingKind SchemaIdsCollide = new(
         "schema-ids-collide",
         Severity.Critical,

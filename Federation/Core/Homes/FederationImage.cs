@@ -81,6 +81,10 @@ public sealed record FederationImage
     /// <summary>The bandwidth limits of links, in bytes per second, by source/destination.</summary>
     public ImmutableSortedDictionary<string, long> LinkLimits { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
+    /// <summary>The fingerprints of the encryption keys that clients may use, by tenant and by a hash of the key's id.</summary>
+    public ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, string>> KeyFingerprints { get; init; } =
+        ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<string, string>>(StringComparer.Ordinal);
+
     /// <summary>The tenants that move between the clusters of a region, or have done so, by region/tenant.</summary>
     public ImmutableSortedDictionary<string, TenantMoves.MovedTenant> MovedTenants { get; init; } = ImmutableSortedDictionary.Create<string, TenantMoves.MovedTenant>(StringComparer.Ordinal);
 

@@ -63,6 +63,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
                 or FederationCommand.NoteCluster or FederationCommand.OfTenantMoveStep or FederationCommand.AdvanceDrill
+                or FederationCommand.ConfirmKey
             || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;
@@ -116,6 +117,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.NoteRemoved removed => PlacementRules.Decide(Image, removed),
         FederationCommand.AnnounceNode announce => RegionRules.Decide(Image, announce),
         FederationCommand.RemoveNode remove => RegionRules.Decide(Image, remove),
+        FederationCommand.ConfirmKey confirm => EncryptionKeys.FingerprintRules.Decide(Image, confirm),
+        FederationCommand.ForgetKeys forget => EncryptionKeys.FingerprintRules.Decide(Image, forget),
         FederationCommand.ClaimRoles claim => ActiveRoles.Decide(Image, claim),
         FederationCommand.ChangeLinkProcesses change => Links.LinkRules.Decide(Image, change),
         FederationCommand.SetLinkLimit set => Links.LinkRules.Decide(Image, set),
@@ -177,6 +180,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.TopicRemoved removed => PlacementRules.Apply(image, removed),
             FederationRecord.NodeAnnounced announced => RegionRules.Apply(image, announced),
             FederationRecord.NodeRemoved removed => RegionRules.Apply(image, removed),
+            FederationRecord.KeyFingerprintsChanged changed => EncryptionKeys.FingerprintRules.Apply(image, changed),
             FederationRecord.RolesClaimed claimed => ActiveRoles.Apply(image, claimed),
             FederationRecord.LinkProcessesChanged changed => Links.LinkRules.Apply(image, changed),
             FederationRecord.LinkLimitSet set => Links.LinkRules.Apply(image, set),

@@ -42,6 +42,13 @@ internal static class OldRegistries
                 subject, $"schemas of {old} cannot be imported, so consumers may read records with the wrong schema: {ids}");
         }
 
+        if (report.KeyCollisions.Count > 0)
+        {
+            var keys = List(report.KeyCollisions, static id => $"{id}");
+            yield return FindingKind.EncryptionKeysCollide.About(
+                subject, $"encryption keys of {old} cannot be imported, because the tenant has others with their names: {keys}");
+        }
+
         if (report.Displaced.Count > 0)
         {
             var versions = List(report.Displaced, static schema => $"{NameOf(schema)} (id {schema.Id})");

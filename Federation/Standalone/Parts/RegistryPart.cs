@@ -248,6 +248,7 @@ internal sealed class RegistryPart : IRegionPart
         TrustedHosts = _context.Federation.TrustedHosts,
         OpenLog = OpenLog,
         DataFolder = role.DataFolder,
+        KeyGuardOf = tenant => new KeyGuard(tenant, _context.Region, _context.Ledger, _context.Federation.Peers.Find, _context.Clock),
         HomeOf = HomeOf,
         SharedTopicOf = _shared.Find,
         OldRegistryOf = tenant => OldRegistries.Of(_context, tenant),

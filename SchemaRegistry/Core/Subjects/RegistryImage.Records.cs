@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Kernel;
+using SchemaRegistry.Core.Keys;
 using SchemaRegistry.Core.Subjects.Contracts;
 using SchemaRegistry.Core.Subjects.Records;
 
@@ -28,6 +29,7 @@ public sealed partial record RegistryImage
         ExporterProgressRecord gone => this with { ExporterProgresses = ExporterProgresses.Remove(gone.Name) },
         ImportMarkRecord { Value: { } value } mark => this with { ImportMarks = ImportMarks.SetItem(mark.Name, value) },
         ImportMarkRecord gone => this with { ImportMarks = ImportMarks.Remove(gone.Name) },
+        KeyRecord key => this with { Keys = Keys.With(key) },
         _ => this,
     };
 
@@ -74,6 +76,11 @@ public sealed partial record RegistryImage
             yield return new ModeRecord(name.Length == 0 ? null : name, mode);
         }
 
+        foreach (var key in Keys.All)
+        {
+            yield return KeyRecord.Of(key);
+        }
+
         foreach (var (name, value) in ImportMarks)
         {
             yield return new ImportMarkRecord(name, value);
@@ -107,6 +114,7 @@ public sealed partial record RegistryImage
         ExporterProgressRecord progress => new ExporterProgressRecord(progress.Name, ExporterProgresses.GetValueOrDefault(progress.Name)),
 
         DeleteSubjectRecord delete => new DeleteSubjectRecord(delete.Subject, DeletedUpTo(Named(delete.Subject))),
+        KeyRecord { Id: var id } => new KeyRecord(id, Keys.Find(id)),
         _ => null,
     };
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using SchemaRegistry.Core.Keys;
 using SchemaRegistry.Core.Subjects.Contracts;
 using SchemaRegistry.Core.Subjects.Records;
 
@@ -44,6 +45,9 @@ public sealed partial record RegistryImage
     /// <summary>What <see cref="Importing.OldLogMerge"/> remembers, by name.</summary>
     internal ImmutableSortedDictionary<string, long> ImportMarks { get; private init; } =
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
+
+    /// <summary>The keys for encrypted fields.</summary>
+    internal KeySet Keys { get; private init; } = KeySet.Empty;
 
     public SubjectImage? Subject(SubjectName name) => Subjects.GetValueOrDefault(name.ToString());
 

@@ -48,6 +48,7 @@ public sealed class RegistryLedger(Func<SchemaType, ISchemaLanguage> languages, 
                         : [],
                     new RegistryReply.Done()),
                 Importing.AppendImported append => append.Decide(image),
+                Keys.KeyCommand change => Keys.KeyRules.Decide(image.Keys, change, now.WallMs),
                 RepairLog => new([], new RegistryReply.Done()),
                 _ => throw new ArgumentException($"{command.GetType().Name} is no command of the registry"),
             };

@@ -11,8 +11,7 @@ internal static class TopicSchemas
     /// </summary>
     public static RegistryImage Of(RegistryImage owner, SchemaParser parser, string topic, string alias)
     {
-        var names = owner.Subjects.Keys.Union(owner.Configs.Keys).Select(SubjectName.Parse)
-            .Where(name => IsOf(owner, parser, name, topic)).OrderByDescending(static name => name.IsInDefaultContext).ToList();
+        var names = NamesOf(owner, parser, topic);
         var view = RegistryImage.Empty;
         var waiting = new Queue<StoredSchema?>(names.SelectMany(name => owner.Subject(owner.Resolve(name))!.Versions.Values));
         while (waiting.TryDequeue(out var schema))
@@ -35,6 +34,11 @@ internal static class TopicSchemas
 
         return view;
     }
+
+    /// <summary>The topic's subjects, those of the default context first.</summary>
+    public static List<SubjectName> NamesOf(RegistryImage owner, SchemaParser parser, string topic) =>
+        owner.Subjects.Keys.Union(owner.Configs.Keys).Select(SubjectName.Parse)
+            .Where(name => IsOf(owner, parser, name, topic)).OrderByDescending(static name => name.IsInDefaultContext).ToList();
 
     /// <summary>The ids that name one schema in a view, and another one in the reader's default context.</summary>
     public static int[] CollidingIds(RegistryImage view, RegistryImage reader)

@@ -3,7 +3,7 @@ using static SchemaRegistry.Service.Tenants.RegistryOperation;
 
 namespace SchemaRegistry.Service.Api;
 
-/// <summary>Every endpoint, with the right that it takes. What is not here is answered with 404, associations and encryption keys among it.</summary>
+/// <summary>Every endpoint, with the right that it takes. What is not here is answered with 404, associations among it.</summary>
 internal static class Routes
 {
     private const int NoSubject = -1;
@@ -67,6 +67,8 @@ internal static class Routes
         new("GET", "/exporters/{name}/status", ExporterRead, NoSubject, ExportersApi.Status),
         new("GET", "/exporters/{name}/config", ExporterRead, NoSubject, ExportersApi.Config),
         new("PUT", "/exporters/{name}/config", ExporterWrite, NoSubject, ExportersApi.SetConfig),
+
+        .. Keys.KeyRoutes.All,
 
         new("GET", "/", Any, NoSubject, ServerApi.Root),
         new("POST", "/", Any, NoSubject, ServerApi.Root),

@@ -23,6 +23,9 @@ internal readonly record struct SubjectPrefix(string? Context, string Subject)
         return new(name.Context, name.Subject);
     }
 
+    public bool Matches(SubjectName name) =>
+        name.Context == (Context ?? name.Context) && name.Subject.StartsWith(Subject, StringComparison.Ordinal);
+
     public IEnumerable<SubjectImage> In(RegistryImage image)
     {
         if (Context is not null)

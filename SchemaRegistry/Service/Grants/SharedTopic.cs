@@ -13,6 +13,10 @@ internal sealed record SharedTopic(string Owner, string Topic, string Alias, boo
 {
     private static readonly ConditionalWeakTable<RegistryImage, ConcurrentDictionary<(string, string), RegistryImage>> Views = [];
 
+    /// <summary>The owner's subjects for the topic, by the names that the reader's serializers give them.</summary>
+    public Dictionary<string, string> SubjectsIn(TenantRegistry owner) => TopicSchemas.NamesOf(owner.Image, owner.Ledger.Parser, Topic)
+        .DistinctBy(static name => name.Subject).ToDictionary(name => Alias + name.Subject[Topic.Length..], static name => $"{name}");
+
     /// <summary>What the reader sees of the owner's registry now.</summary>
     public RegistryImage ViewOf(TenantRegistry owner)
     {

@@ -4,6 +4,7 @@ using Kernel;
 using Microsoft.AspNetCore.Http;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Service.Grants;
+using SchemaRegistry.Service.Keys;
 using SchemaRegistry.Service.Linking;
 using SchemaRegistry.Service.State;
 using SchemaRegistry.Service.Tenants;
@@ -24,6 +25,10 @@ internal sealed class Call(
     public HttpContext Http => http;
 
     public TenantRegistry Registry => tenant.Registry;
+
+    public TenantKeys Keys => tenant.Keys;
+
+    public KeyView VisibleKeys => field ??= new(this);
 
     public ExporterRunner Exporters => tenant.Exporters;
 
@@ -50,6 +55,8 @@ internal sealed class Call(
 
     /// <summary>The path has places at all.</summary>
     public bool HasValues => values.Length > 0;
+
+    public int ValueCount => values.Length;
 
     /// <summary>A place in the path, by its order.</summary>
     public string Value(int index) => values[index];
@@ -155,6 +162,15 @@ internal sealed class Call(
         if (!rights.AllowsAll && operation != RegistryOperation.Any && !rights.Allows(operation, subject))
         {
             throw new RegistryException(HttpErrors.Forbidden(Operations.Name(operation), subject.ToString()));
+        }
+    }
+
+    /// <summary>Demands a right on at least one existing subject, or else another right on the whole registry.</summary>
+    public void DemandOnSomeSubject(RegistryOperation operation, RegistryOperation otherwise)
+    {
+        if (!Image.Subjects.Keys.Any(subject => rights.Allows(operation, SubjectName.Parse(subject))))
+        {
+            Demand(otherwise, new(SubjectName.DefaultContext, ""));
         }
     }
 

@@ -7,6 +7,7 @@ using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Service.Api;
 using SchemaRegistry.Service.Grants;
 using SchemaRegistry.Service.Importing;
+using SchemaRegistry.Service.Keys;
 using SchemaRegistry.Service.Linking;
 using SchemaRegistry.Service.State;
 using SchemaRegistry.Service.Tenants;
@@ -141,7 +142,7 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             SharedViewOf = alias => ViewAsync(http, SharedTopicOf(tenant.Tenant, alias)),
         };
         var subject = route.Subject >= 0 ? call.Subject(route.Subject) : new SubjectName(call.Context, "");
-        call.Demand(route.OperationOn(subject), subject);
+        call.Demand(route.ChecksRights ? RegistryOperation.Any : route.OperationOn(subject), subject);
         if (route.FollowsAliases)
         {
             call.Demand(route.Operation, call.ResolvedSubject(route.Subject));
@@ -166,6 +167,19 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
 
             // This region has accepted the credential, so a 401 from the region that writes does not mean that the credential is wrong.
             return answer.Status == StatusCodes.Status401Unauthorized && home.WhyRefused is { } why ? throw new RegistryException(RegistryError.NoLeader(why)) : answer;
+        }
+
+        return await AnswerHereAsync(route, call, opened, rawTarget);
+    }
+
+    /// <summary>Answers from this region's log, but asks the home for schemas and keys that may not have arrived yet.</summary>
+    private async ValueTask<Answer> AnswerHereAsync(Route route, Call call, Tenant opened, string rawTarget)
+    {
+        if (route is { IsAboutKeys: true, IsWrite: false })
+        {
+            return await (opened.Home is { IsHere: false, Registry: var home }
+                ? KeyReads.InMirrorAsync(route, call, home is null ? null : registries.To(home), rawTarget)
+                : LookUpAsync(route, call, opened));
         }
 
         try

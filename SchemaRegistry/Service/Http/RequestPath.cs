@@ -10,7 +10,7 @@ namespace SchemaRegistry.Service.Http;
 /// <param name="Context">From /contexts/{context}/…; null without it.</param>
 public readonly record struct RequestPath(string? Tenant, string? Context, string[] Segments)
 {
-    /// <summary>The longest path has six segments behind two prefixes.</summary>
+    /// <summary>The longest path has nine segments behind two prefixes.</summary>
     private const int MaxSegments = 16;
 
     /// <summary>Reads the path as it stands in the request line. Null for one that no endpoint can have.</summary>
@@ -21,6 +21,12 @@ public readonly record struct RequestPath(string? Tenant, string? Context, strin
         if (path.Length == 0 || path[0] != '/')
         {
             return null;
+        }
+
+        // Confluent's Python client puts two slashes after the registry's address in its requests for keys.
+        if (path.IndexOf("//dek-registry/v1/", StringComparison.Ordinal) is >= 0 and var extra)
+        {
+            path = string.Concat(path[..extra], path[(extra + 1)..]);
         }
 
         path = path[1..].TrimEnd('/');

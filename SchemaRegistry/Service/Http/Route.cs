@@ -16,6 +16,11 @@ internal sealed record Route(
 {
     private readonly string[] _segments = Pattern.Split('/', StringSplitOptions.RemoveEmptyEntries);
 
+    /// <summary>The endpoint demands the rights itself, because the path names no subject.</summary>
+    public bool ChecksRights { get; init; }
+
+    public bool IsAboutKeys => _segments is ["dek-registry", ..];
+
     /// <summary>How many segments a path of this endpoint has.</summary>
     public int Length => _segments.Length;
 
@@ -35,7 +40,7 @@ internal sealed record Route(
     };
 
     /// <summary>Goes to another registry while the mode is FORWARD. The mode itself does not, or there would be no way back.</summary>
-    public bool IsForwarded => _segments is ["subjects" or "schemas" or "config" or "compatibility" or "contexts", ..];
+    public bool IsForwarded => IsAboutKeys || _segments is ["subjects" or "schemas" or "config" or "compatibility" or "contexts", ..];
 
     /// <summary>Finds a schema by the id or GUID that a record names.</summary>
     public bool IsLookupOfRecords => _segments is ["schemas", "ids" or "guids", ..];

@@ -16,8 +16,12 @@ internal sealed class OldLog(ClusterAddress cluster, Clock clock) : IAsyncDispos
     private (int Count, RegistryImage Image) _earlier = (0, RegistryImage.Empty);
     private SchemaLogBounds? _bounds;
     private long _next;
+    private bool _encrypts;
 
     public ClusterAddress Cluster => cluster;
+
+    /// <summary>Is only read once a schema has a rule that encrypts. Most registries have no topic for keys.</summary>
+    public OldKeyLog KeyLog { get; } = new(cluster, clock);
 
     /// <summary>The old registry's state.</summary>
     public RegistryImage Image { get; private set; } = RegistryImage.Empty;
@@ -39,12 +43,14 @@ internal sealed class OldLog(ClusterAddress cluster, Clock clock) : IAsyncDispos
                 {
                     _records.Add((read.Offset, record));
                     Image = Image.With(record);
+                    _encrypts |= record is SchemaRecord { Schema.Rules: not null } && read.Value.AsSpan().IndexOf("\"ENCRYPT"u8) >= 0;
                 }
             }
 
             _next = page.Next;
         }
         while (_next < Math.Max(page.End, bounds.End));
+        await (_encrypts ? KeyLog.ReadAsync(cancel) : Task.CompletedTask);
     }
 
     /// <summary>The state that a registry has last merged; null if it has merged none, or records that this log has lost.</summary>
@@ -66,5 +72,9 @@ internal sealed class OldLog(ClusterAddress cluster, Clock clock) : IAsyncDispos
         return image;
     }
 
-    public ValueTask DisposeAsync() => _log.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _log.DisposeAsync();
+        await KeyLog.DisposeAsync();
+    }
 }

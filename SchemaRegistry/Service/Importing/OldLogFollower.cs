@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Threading.Channels;
 using Hosting;
 using Kernel.Machines;
+using SchemaRegistry.Core.Keys;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Core.Subjects.Importing;
 using SchemaRegistry.Core.Subjects.Records;
@@ -13,7 +14,11 @@ namespace SchemaRegistry.Service.Importing;
 /// <summary>What keeps a tenant's registry from having all of its old one. See <see cref="OldLogMerge"/> for the lists.</summary>
 /// <param name="Problem">Why the last rounds have failed; null if they have not.</param>
 internal sealed record OldLogReport(
-    IReadOnlyList<(StoredSchema Old, StoredSchema? Own)> Collisions, IReadOnlyList<StoredSchema> Displaced, string? Problem = null);
+    IReadOnlyList<(StoredSchema Old, StoredSchema? Own)> Collisions, IReadOnlyList<StoredSchema> Displaced, string? Problem = null)
+{
+    /// <summary>The ids that name different encryption keys in the two registries.</summary>
+    public IReadOnlyList<KeyId> KeyCollisions { get; init; } = [];
+}
 
 /// <summary>
 /// Merges the log of a tenant's old registry into the tenant's log, wherever that has its home. The progress is in the tenant's log, so a
@@ -39,7 +44,7 @@ internal sealed class OldLogFollower(
     private readonly Lock _gate = new();
     private TaskCompletionSource _nextRound = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile OldLogReport _report = new([], []);
-    private (RegistryImage Own, RegistryImage Old)? _compared;
+    private (RegistryImage Own, RegistryImage Old, KeySet Keys)? _compared;
     private Instant? _waitAgainAt;
     private OldLog? _log;
     private Task? _loop;
@@ -131,6 +136,11 @@ internal sealed class OldLogFollower(
             try
             {
                 await MergeAsync(_stopping.Token);
+                if (_log?.KeyLog.Problem is { } problem)
+                {
+                    throw new IOException($"its encryption keys cannot be read: {problem}");
+                }
+
                 (failures, _report) = (0, _report with { Problem = null });
                 PauseWaiting(until: null);
             }
@@ -163,7 +173,8 @@ internal sealed class OldLogFollower(
                 return;
             }
 
-            if (ReferenceEquals(_compared?.Own, own) && ReferenceEquals(_compared?.Old, log.Image))
+            var keys = log.KeyLog.Keys;
+            if (ReferenceEquals(_compared?.Own, own) && ReferenceEquals(_compared?.Old, log.Image) && _compared?.Keys == keys)
             {
                 return;
             }
@@ -171,10 +182,14 @@ internal sealed class OldLogFollower(
             var merged = log.MergedInto(own);
             var merge = new OldLogMerge(registry.Ledger.Parser, own, merged, log.Image);
             var isMarked = merged is not null && own.ImportMarks[mark.Name] >= mark.Value;
-            var records = FirstBatchOf(isMarked ? merge.Plan() : merge.Plan().Append(mark));
+            var records = FirstBatchOf(OldKeyMerge.Plan(own.Keys, keys).Concat(isMarked ? merge.Plan() : merge.Plan().Append(mark)));
             if (records.Count == 0)
             {
-                (_report, _compared) = (new([.. merge.Collisions()], [.. merge.Displaced()]), (own, log.Image));
+                _compared = (own, log.Image, keys);
+                _report = new([.. merge.Collisions()], [.. merge.Displaced()])
+                {
+                    KeyCollisions = [.. keys.All.Where(key => OldKeyMerge.Collides(own.Keys, key)).Select(static key => key.Id)],
+                };
                 return;
             }
 

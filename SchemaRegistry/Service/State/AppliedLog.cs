@@ -1,4 +1,5 @@
 using System.Text;
+using SchemaRegistry.Core.Keys;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Core.Subjects.Records;
 using SchemaRegistry.Service.Log;
@@ -71,7 +72,7 @@ internal sealed class AppliedLog(RegistryLedger ledger)
 
                 if (RecordCodec.Decode(read.Key, read.Value, read.TimestampMs) is { } record)
                 {
-                    Apply(record, read.IsValid, read.Key);
+                    Apply(At(read.Offset, record), read.IsValid, read.Key);
                 }
 
                 Volatile.Write(ref _next, read.Offset + 1);
@@ -177,6 +178,9 @@ internal sealed class AppliedLog(RegistryLedger ledger)
 
         return new Snapshot(identity, position.Next, [.. image.ToRecords()], overwritten, otherKeys) { LastEpoch = position.LastEpoch };
     }
+
+    private static RegistryRecord At(long offset, RegistryRecord record) =>
+        record is KeyRecord { Key: { PendingAt: not null } key } ? KeyRecord.Of(key with { PendingAt = offset }) : record;
 
     private void Add(List<LogWrite> writes, RegistryRecord record)
     {

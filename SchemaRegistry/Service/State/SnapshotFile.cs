@@ -15,17 +15,23 @@ public sealed record Snapshot(
 {
     /// <summary>The leader epoch of the last record in it, which shows whether the log still has that record; -1 if it is unknown.</summary>
     public int LastEpoch { get; init; } = -1;
+
+    /// <summary>An earlier release wrote it, which skips the records of encryption keys.</summary>
+    internal bool MayLackKeys { get; init; }
 }
 
 /// <summary>
 /// Keeps one snapshot in a file, so that starting does not replay the log. A file that cannot be read is as good as none: the log has it all.
 /// Layout, big-endian: magic, log identity, next offset, three counts, then records (timestamp, key and value with their lengths, -1 for
-/// null), keys in other layouts (with their lengths), the last leader epoch (not in files of earlier releases), CRC-32C.
+/// null), keys in other layouts (with their lengths), the last leader epoch, the revision (both not in all earlier releases), CRC-32C.
 /// </summary>
 public sealed class SnapshotFile(string path)
 {
     // Increase it if a release needs state that older snapshots lack. Then old snapshots are ignored, and the log is read from the start.
     private const uint Magic = 0x46535233;
+
+    // 1: it has the encryption keys. Earlier releases ignore this number, and do not write it.
+    private const int Revision = 1;
     private const int HeaderBytes = 4 + 16 + 8 + 4 + 4 + 4;
 
     // The file is read and written in pieces: it is as large as all schemas together.
@@ -105,6 +111,7 @@ public sealed class SnapshotFile(string path)
         return new Snapshot(identity, BinaryPrimitives.ReadInt64BigEndian(header[20..]), records, overwritten, otherKeys)
         {
             LastEpoch = file.Length - file.Position > sizeof(uint) ? ReadNumber(file) : -1,
+            MayLackKeys = file.Length - file.Position <= sizeof(uint),
         };
     }
 
@@ -176,6 +183,7 @@ public sealed class SnapshotFile(string path)
             }
 
             AddNumber(snapshot.LastEpoch);
+            AddNumber(Revision);
             AddNumber((int)~_crc);
         }
 

@@ -1,4 +1,5 @@
 using SchemaRegistry.Service.Importing;
+using SchemaRegistry.Service.Keys;
 using SchemaRegistry.Service.Linking;
 
 namespace SchemaRegistry.Service.State;
@@ -11,6 +12,8 @@ internal sealed class Tenant(TenantRegistry registry, ExporterRunner exporters, 
     public ExporterRunner Exporters => exporters;
 
     public required OldLogFollower OldLog { get; init; }
+
+    public required TenantKeys Keys { get; init; }
 
     /// <summary>Where the log is written at this moment.</summary>
     public WriteHome Home => home();

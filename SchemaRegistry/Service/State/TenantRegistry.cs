@@ -303,7 +303,8 @@ public sealed class TenantRegistry : IAsyncDisposable
         var saved = _isSnapshotWrong ? null : _snapshot?.Read(bounds.Identity);
 
         // A snapshot without a leader epoch may have records that were truncated. It is only used if the log has lost its first records.
-        if (_isSnapshotWrong || saved?.Next > bounds.End || (saved is { LastEpoch: < 0 } && bounds.Start == 0))
+        // The same holds for one that may lack encryption keys.
+        if (_isSnapshotWrong || saved?.Next > bounds.End || (saved is { LastEpoch: < 0 } or { MayLackKeys: true } && bounds.Start == 0))
         {
             _snapshot?.Delete();
             (_isSnapshotWrong, saved) = (false, null);

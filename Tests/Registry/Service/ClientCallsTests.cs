@@ -40,7 +40,7 @@ public class ClientCallsTests
         GET /v1/metadata/id
         GET /v1/metadata/version
         GET /associations/resources/-/t?resourceType=topic&associationType=value&offset=0&limit=-1 404/404
-        GET /dek-registry/v1/keks/k?deleted=false 404/404
+        GET /dek-registry/v1/keks/k?deleted=false 404/40470
         DELETE /subjects/t-value/versions/1?permanent=false
         DELETE /subjects/t-value?permanent=true
         """;

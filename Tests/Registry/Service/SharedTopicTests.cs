@@ -83,6 +83,38 @@ public sealed class SharedTopicTests : IAsyncLifetime
         (await mirror.GetAsync($"{Shared}/schemas/ids/5")).IsError(404, 40403);
     }
 
+    [Fact]
+    public async Task A_reader_gets_the_wrapped_keys_of_the_topic_and_no_others()
+    {
+        await KeysApiTests.RunBelowAsync(_host, "/tenants/shop", """
+            POST / {"name":"k","kmsProps":{"token":"t","encrypt.alternate.kms.key.ids":"j"},"kmsType":"t","kmsKeyId":"i","doc":"d"} => ok
+            POST / {"name":"other","kmsType":"t","kmsKeyId":"i"} => ok
+            POST /k/deks/orders-value {"encryptedKeyMaterial":"AAAA"} => ok
+            POST /k/deks/orders-eu-value {"encryptedKeyMaterial":"BBBB"} => ok
+            POST /other/deks/input-value {"encryptedKeyMaterial":"CCCC"} => ok
+            """);
+        await using var mirror = await StartAsync(WriteHome.At(_host.Node.Url));
+        foreach (var host in new[] { _host, mirror })
+        {
+            await KeysApiTests.RunBelowAsync(host, Shared, """
+                GET / => ["k"]
+                GET /k => "kmsProps":{"encrypt.alternate.kms.key.ids":"j"},"shared"
+                GET /k/deks => ["input-value"]
+                GET /k/deks/input-value/versions/-1 => "input-value","version":1,"algorithm":"AES256_GCM","encryptedKeyMaterial":"AAAA"
+                GET /k/deks/input-eu-value => error 40470
+                GET /k/deks/orders-eu-value => error 40470
+                GET /k/deks/orders-eu-value/versions => []
+                GET /other => error 40470
+                GET /other/deks/input-value => error 40470
+                POST /k/deks/input-value {"version":2,"encryptedKeyMaterial":"DDDD"} => error 403
+                DELETE /k/deks/input-value => error 403
+                """);
+        }
+
+        _isGranted = false;
+        await KeysApiTests.RunBelowAsync(_host, Shared, "GET /k/deks/input-value => error 40470");
+    }
+
     private static string Record(string name, string type) =>
         $$"""{"type":"record","name":"{{name}}","fields":[{"name":"f","type":"{{type}}"}]}""";
 

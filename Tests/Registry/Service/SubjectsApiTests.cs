@@ -54,7 +54,7 @@ public class SubjectsApiTests
     [InlineData("PATCH", "/subjects", 405, 405, "HTTP 405 Method Not Allowed")]
     [InlineData("GET", "/nothing", 404, 404, "HTTP 404 Not Found")]
     [InlineData("GET", "/associations/subjects/s", 404, 404, "HTTP 404 Not Found")]
-    [InlineData("GET", "/dek-registry/v1/keks", 404, 404, "HTTP 404 Not Found")]
+    [InlineData("GET", "/dek-registry/v2/keks", 404, 404, "HTTP 404 Not Found")]
     public async Task What_is_not_there_has_its_code(string method, string path, int status, int code, string? message)
     {
         await using var host = await RegistryHost.StartAsync();

@@ -133,6 +133,10 @@ internal static class RouteRights
             "GET /registry/subjects/{subject}/versions/{version}", "GET /registry/subjects/{subject}/versions/{version}/referencedby",
             "GET /registry/subjects/{subject}/versions/{version}/schema", "GET /registry/v1/metadata/deployment",
             "GET /registry/v1/metadata/id", "GET /registry/v1/metadata/version",
+            "GET /registry/dek-registry/v1/keks", "GET /registry/dek-registry/v1/keks/{name}",
+            "GET /registry/dek-registry/v1/keks/{name}/deks", "GET /registry/dek-registry/v1/keks/{name}/deks/{subject}",
+            "GET /registry/dek-registry/v1/keks/{name}/deks/{subject}/versions",
+            "GET /registry/dek-registry/v1/keks/{name}/deks/{subject}/versions/{version}",
         ],
         [Right.ChangeSchemas] =
         [
@@ -145,6 +149,13 @@ internal static class RouteRights
             "DELETE /registry/subjects/{subject}", "POST /registry/subjects/{subject}/undelete",
             "POST /registry/subjects/{subject}/versions", "DELETE /registry/subjects/{subject}/versions/{version}",
             "POST /registry/subjects/{subject}/versions/{version}/tags", "POST /registry/subjects/{subject}/versions/{version}/undelete",
+            "POST /registry/dek-registry/v1/keks", "PUT /registry/dek-registry/v1/keks/{name}",
+            "DELETE /registry/dek-registry/v1/keks/{name}", "POST /registry/dek-registry/v1/keks/{name}/undelete",
+            "POST /registry/dek-registry/v1/keks/{name}/deks", "POST /registry/dek-registry/v1/keks/{name}/deks/{subject}",
+            "DELETE /registry/dek-registry/v1/keks/{name}/deks/{subject}",
+            "POST /registry/dek-registry/v1/keks/{name}/deks/{subject}/undelete",
+            "DELETE /registry/dek-registry/v1/keks/{name}/deks/{subject}/versions/{version}",
+            "POST /registry/dek-registry/v1/keks/{name}/deks/{subject}/versions/{version}/undelete",
         ],
         [Right.ReadRecords] =
         [

@@ -133,6 +133,7 @@ public static class TenantRules
     {
         Quotas = image.Quotas.RemoveRange(image.Quotas.Where(quota => quota.Value.Tenant == tenant).Select(static quota => quota.Key)),
         Onboardings = image.Onboardings.Remove(tenant),
+        KeyFingerprints = image.KeyFingerprints.Remove(tenant),
         SignInRules = SignOn.SignOnDecisions.RulesWithout(image, tenant),
         LastUses = image.LastUses.RemoveRange(Enum.GetValues<UseKind>().Select(kind => UseRules.KeyOf(tenant, kind))),
     };

@@ -1,4 +1,5 @@
 using Kernel.Machines;
+using SchemaRegistry.Core.Keys;
 using SchemaRegistry.Core.Subjects.Records;
 
 namespace SchemaRegistry.Core.Subjects.Importing;
@@ -10,12 +11,17 @@ internal sealed record AppendImported(long Offset, IReadOnlyList<RegistryRecord>
     /// <summary>The log has changed, so the records have to be planned again.</summary>
     public static readonly RegistryError Outdated = new(409, "The registry has changed since these records were planned");
 
-    /// <summary>After a failover, the planner may have had other records up to the same offset. It must replace no schema.</summary>
+    /// <summary>After a failover, the planner may have had other records up to the same offset. It must replace nothing.</summary>
     public Decision<RegistryRecord, RegistryReply> Decide(RegistryImage image)
     {
         foreach (var record in Records)
         {
             if (record is SchemaRecord { Schema: { } schema } && image.Schema(schema.Key) is { } present && present.Id != schema.Id)
+            {
+                throw new RegistryException(Outdated);
+            }
+
+            if (record is KeyRecord { Key: { } key } && OldKeyMerge.Collides(image.Keys, key))
             {
                 throw new RegistryException(Outdated);
             }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using SchemaRegistry.Core.Keys;
 using SchemaRegistry.Core.Subjects.Contracts;
 
 namespace SchemaRegistry.Core.Subjects.Records;
@@ -16,6 +17,7 @@ internal static class OwnKeys
     private const string HighestId = "HIGHEST_ID";
     private const string Failover = "FAILOVER";
     private const string ImportMark = "IMPORT_MARK";
+    private const string Encryption = "ENCRYPTION_KEY";
     private const string Exporter = "EXPORTER";
     private const string Progress = "EXPORTER_STATUS";
 
@@ -29,6 +31,7 @@ internal static class OwnKeys
             ImportMarkRecord mark => (ImportMark, "name", mark.Name),
             ExporterRecord exporter => (Exporter, "name", exporter.Name),
             ExporterProgressRecord progress => (Progress, "name", progress.Name),
+            KeyRecord => (Encryption, "", ""),
             _ => default,
         };
         if (kind is null)
@@ -39,7 +42,15 @@ internal static class OwnKeys
         writer.WriteString("keytype"u8, "NOOP"u8);
         writer.WriteNumber("magic"u8, 0);
         writer.WriteString(Kind, kind);
-        writer.WriteString(member, name);
+        if (record is KeyRecord key)
+        {
+            KeyJson.WriteId(writer, key.Id);
+        }
+        else
+        {
+            writer.WriteString(member, name);
+        }
+
         return true;
     }
 
@@ -48,6 +59,11 @@ internal static class OwnKeys
     public static RegistryRecord? Read(string? keyType, JsonElement key, JsonElement? value)
     {
         var kind = keyType == "NOOP" ? ContractsJson.Text(key, Kind) : keyType;
+        if (kind == Encryption)
+        {
+            return KeyJson.ReadRecord(key, value);
+        }
+
         if (kind == HighestId)
         {
             return ContractsJson.Text(key, "context") is { } context

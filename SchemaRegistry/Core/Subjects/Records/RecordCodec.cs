@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Kernel;
+using SchemaRegistry.Core.Keys;
 using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Core.Subjects.Contracts;
 
@@ -61,6 +62,7 @@ public static class RecordCodec
             writer.WriteNumber("offset"u8, progress.Offset);
             writer.WriteNumber("ts"u8, progress.TimestampMs);
         }),
+        KeyRecord { Key: { } key } => Encode(writer => KeyJson.WriteStored(writer, key)),
         ImportMarkRecord { Value: { } value } => Encode(writer => writer.WriteNumber("value"u8, value)),
         ExporterRecord { Exporter: { } exporter } => Encode(writer => ExporterJson.Write(writer, exporter)),
         _ => null,
@@ -69,12 +71,12 @@ public static class RecordCodec
     /// <summary>Whether a record ends its key: after it there is nothing under the key, and compaction takes both away in time.</summary>
     public static bool IsEnd(RegistryRecord record) => record is
         SchemaRecord { Schema: null } or ConfigRecord { Config: null } or ModeRecord { Mode: null } or ContextRecord { Exists: false }
-        or ImportMarkRecord { Value: null }
+        or ImportMarkRecord { Value: null } or KeyRecord { Key: null }
         or ExporterRecord { Exporter: null } or ExporterProgressRecord { Progress: null } or HighestIdRecord { Id: 0 } or FailoverRecord { FencingEpoch: 0 };
 
     /// <summary>Whether only this registry has records of this kind.</summary>
     public static bool IsOwn(RegistryRecord record) =>
-        record is HighestIdRecord or FailoverRecord or ImportMarkRecord or ExporterRecord or ExporterProgressRecord;
+        record is HighestIdRecord or FailoverRecord or ImportMarkRecord or ExporterRecord or ExporterProgressRecord or KeyRecord;
 
     /// <summary>Reads a record; null for one that changes nothing here (NOOP, associations, what later releases add, what cannot be read).</summary>
     /// <param name="timestampMs">The record's own time.</param>

@@ -17,6 +17,8 @@ internal sealed class SchemaWriter(World world) : Application(world)
     private int _lastSize;
     private long _lastFailover;
 
+    private KeyWriter Keys => field ??= new(World, CallAsync);
+
     public async Task RequireAsync(Round round)
     {
         // An id can repeat if only a lost disk had it, and nothing shows that: see docs/decisions/0005-schema-log.md.
@@ -47,6 +49,7 @@ internal sealed class SchemaWriter(World world) : Application(world)
 
         _registered.Clear();
         _lastFailover = lastFailover;
+        await Keys.RequireAsync(round);
     }
 
     protected override string ChooseRegion(string? present) => World.Random.Pick(World.Plan.Regions);
@@ -59,6 +62,7 @@ internal sealed class SchemaWriter(World world) : Application(world)
         Story.Detail($"schema {size} in {client.Region}: {answer?.ToJsonString()}");
         var id = status == HttpStatusCode.OK ? (int)answer!["id"]! : throw new RequestFailedException(null, ErrorCode.NetworkException);
         _registered.Add((id, size));
+        await (size % 3 == 0 ? Keys.RotateAsync(client.Region) : Task.CompletedTask);
         await Task.Delay(1_000);
     }
 

@@ -54,6 +54,9 @@ public sealed class RecordSchema
     /// <summary>The full name of the record or of the first message, or the title; null if the schema has none.</summary>
     public string? Name { get; }
 
+    /// <summary>Records that are serialized here would have its secret fields in plain text.</summary>
+    private bool Encrypts { get; init; }
+
     /// <summary>Parses a schema with its references. Throws <see cref="SchemaLookupException"/> if it cannot be used.</summary>
     public static RecordSchema Parse(int id, SchemaType type, SchemaSource source)
     {
@@ -79,13 +82,19 @@ public sealed class RecordSchema
     /// A Protobuf message of the schema, or null for its first one. For Avro, a branch of the outermost union.
     /// </param>
     /// <param name="budget">Counts the work; null for none.</param>
-    public byte[] Serialize(JsonElement json, string? message = null, ConversionBudget? budget = null) => Conversion.Run(json, budget, at => _codec.Serialize(Id, json, message, at));
+    public byte[] Serialize(JsonElement json, string? message = null, ConversionBudget? budget = null) =>
+        SerializeFrom(notation: null, json, message, budget);
 
     /// <summary>Like <see cref="Serialize"/>, for input whose notation is known.</summary>
     /// <param name="notation">Null if the JSON may be in Avro's own notation.</param>
     public byte[] SerializeFrom(PlainNotation? notation, JsonElement json, string? message = null, ConversionBudget? budget = null) =>
         Conversion.Run(json, budget, at =>
         {
+            if (Encrypts)
+            {
+                throw at.Error($"schema {Id} has a rule that encrypts. Write its records with a serializer that has the key");
+            }
+
             at.Notation = notation;
             return _codec.Serialize(Id, json, message, at);
         });
@@ -122,5 +131,6 @@ public sealed class RecordSchema
     public string[] FieldsOf(string? message = null) => [.. _codec.FieldsOf(message, new Conversion(0)).Distinct()];
 
     /// <summary>The same schema as the registry knows it, without parsing it again.</summary>
-    internal RecordSchema As(int id, int? version) => new(id, version, Type, Name, _codec);
+    internal RecordSchema As(int id, int? version, AnsweredRules? rules) =>
+        new(id, version, Type, Name, _codec) { Encrypts = rules?.Encrypts() == true };
 }

@@ -169,11 +169,20 @@ internal sealed record RegistryAnswer
     public string? SchemaType { get; init; }
     public string? Schema { get; init; }
     public RegistryAnswer?[]? References { get; init; }
+    public AnsweredRules? RuleSet { get; init; }
 
     [JsonPropertyName("error_code")]
     public int? ErrorCode { get; init; }
     public string? Message { get; init; }
 }
+
+internal sealed record AnsweredRules(AnsweredRule?[]? DomainRules, AnsweredRule?[]? EncodingRules)
+{
+    public bool Encrypts() => (DomainRules ?? []).Concat(EncodingRules ?? [])
+        .Any(static rule => rule is { Type: "ENCRYPT" or "ENCRYPT_PAYLOAD", Mode: not "READ", Disabled: not true });
+}
+
+internal sealed record AnsweredRule(string? Type, string? Mode, bool? Disabled);
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(RegistryAnswer[]))]

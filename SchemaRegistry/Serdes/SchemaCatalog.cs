@@ -112,7 +112,7 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
         {
             var parsed = last?.Schema ?? RecordSchema.Parse(0, (SchemaType)number!, SchemaSource.Of(text!));
             var registered = await _registry.RegisterAsync(subject!, parsed.Type, text!, cancel).ConfigureAwait(false);
-            return new(parsed.As(IdOf(registered), registered.Version), null, null, text!.Length);
+            return new(parsed.As(IdOf(registered), registered.Version, registered.RuleSet), null, null, text!.Length);
         }
 
         var answer = await ((kind, number) switch
@@ -125,11 +125,11 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
         var type = SchemaTypes.TryParse(answer.SchemaType, out var known) ? known : throw SchemaLookupException.Invalid($"its type {answer.SchemaType} is unknown");
         if (last is { Schema: { } before } && (before.Id, before.Type, last.Text) == (id, type, answer.Schema))
         {
-            return last with { Schema = before.As(id, own) };
+            return last with { Schema = before.As(id, own, answer.RuleSet) };
         }
 
         var (source, chars) = await _registry.WithReferencesAsync(answer, answer.Subject ?? subject, cancel).ConfigureAwait(false);
-        return new(RecordSchema.Parse(id, type, source).As(id, own), null, answer.Schema, chars);
+        return new(RecordSchema.Parse(id, type, source).As(id, own, answer.RuleSet), null, answer.Schema, chars);
     }
 
     private static int IdOf(RegistryAnswer answer) => answer.Id is { } id and >= 0 ? id : throw RegistryRequests.NoRegistry();

@@ -43,6 +43,21 @@ public sealed class SchemaCatalogTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Fields_that_a_rule_encrypts_are_not_written_in_plain_text()
+    {
+        const string Rule = """{"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT","tags":["PII"]}""";
+        var id = await _host.RegisterAsync("s", Flight, $"\"ruleSet\":{{\"domainRules\":[{Rule}]}}");
+        RecordSchema[] found =
+        [
+            await _catalog.ByIdAsync(id, null, default), await _catalog.ByVersionAsync("s", null, default),
+            await _catalog.RegisterAsync("s", SchemaType.Avro, Flight, default),
+        ];
+
+        var refusals = found.Select(static schema => Assert.Throws<ConversionException>(() => schema.Serialize(JsonElement.Parse(Json))));
+        Assert.All(refusals, static refusal => Assert.Contains("has a rule that encrypts", refusal.Message, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Avro_records_are_those_of_Confluents_serializers()
     {
         using var registry = Client();

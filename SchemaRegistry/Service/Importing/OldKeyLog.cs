@@ -8,8 +8,17 @@ namespace SchemaRegistry.Service.Importing;
 /// <summary>Reads the topic in which Confluent's registry keeps encryption keys. Not thread-safe.</summary>
 internal sealed class OldKeyLog(ClusterAddress cluster, Clock clock) : IAsyncDisposable
 {
-    private readonly KafkaSchemaLog _log = new(
-        new() { Cluster = cluster, Topic = "_dek_registry_keys", MakesTopic = false, PollMs = 0, MaxPollMs = 0, Clock = clock });
+    private const string Topic = "_dek_registry_keys";
+
+    private readonly KafkaSchemaLog _log = new(new()
+    {
+        Cluster = cluster,
+        Topic = cluster.Names?.TopicToFederation(Topic) ?? Topic,
+        MakesTopic = false,
+        PollMs = 0,
+        MaxPollMs = 0,
+        Clock = clock,
+    });
 
     private SchemaLogBounds? _bounds;
     private long _next;

@@ -48,7 +48,7 @@ internal sealed class KeyWriter(World world, Func<string, string, HttpContent?, 
             var material = same.First().Material;
             Invariant.Require("N1", same.All(key => key.Material == material), $"two keys have the version {same.Key}");
             var mayBeMissing = mayLose || !same.Any(static key => key.IsEverywhere);
-            await world.EventuallyAsync("N2", async () =>
+            await World.EventuallyAsync("N2", async () =>
             {
                 var answers = await Task.WhenAll(world.Plan.Regions.Select(region => call(region, $"{Dek}/versions/{same.Key}", null)));
                 var isRight = answers.All(one => (string?)one.Answer?["encryptedKeyMaterial"] == material

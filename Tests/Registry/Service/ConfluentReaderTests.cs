@@ -40,7 +40,7 @@ public class ConfluentReaderTests
             new SchemaRecord("s", 1, schema), new ConfigRecord("s", RegistryConfig.Empty), new ModeRecord("s", RegistryMode.ReadOnly),
             new DeleteSubjectRecord("s", 1), new ClearSubjectRecord("s"), new ContextRecord(".c", true), new HighestIdRecord(".", 7), new FailoverRecord(".", 3),
             new ExporterRecord("x", Linked), new ExporterProgressRecord("x", new ExporterProgress("x", 1, 2, 3)),
-            new ImportMarkRecord("x", 4),
+            new ImportMarkRecord("x", 4), SchemaRegistry.Core.Keys.KeyRecord.Of(new(new("k", "s", "AES256_GCM", 1)) { Material = "AAAA" }),
         ];
         Assert.Equal(
             typeof(RegistryRecord).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(RegistryRecord))).Select(type => type.Name).Order(),

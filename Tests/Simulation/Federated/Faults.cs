@@ -3,6 +3,7 @@ using Federation.Control.Quorum;
 using Hosting;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Grants;
 using Tests.Simulation.Federated.Operating;
 
 namespace Tests.Simulation.Federated;
@@ -44,6 +45,12 @@ internal sealed class Faults(World world, Round round, Fed fed)
         var home = world.HomeOf(world.Random.Pick(world.Plan.Topics));
         var region = world.Random.Chance(round.IsCalm(home) ? 0.6 : 0.2) ? home : world.Random.Pick(world.Plan.Regions);
         var cluster = world.ClusterIn(region);
+        if (world.Plan.Has(Feature.SharedTopics) && world.ClusterIn(region, ReadingTenant.Name) is var ofReader && ofReader != cluster
+            && world.Random.Chance(0.3))
+        {
+            cluster = ofReader;
+        }
+
         var allowed = Weighted.Where(fault => world.Focus.Allows(fault) && !(world.Focus.IsSet && round.Has(fault)));
         if (allowed.Where(fault => IsPossible(fault, cluster)).ToList() is not [_, ..] possible)
         {
@@ -81,6 +88,9 @@ internal sealed class Faults(World world, Round round, Fed fed)
 
     private bool IsPossible(Fault fault, ClusterPlan cluster) => fault switch
     {
+        // These write to the owner's topics, or need advice about its cluster.
+        Fault.DirectWrites or Fault.WritesToMirror or Fault.OldDiskOfOne when cluster != world.ClusterIn(cluster.Region) => false,
+
         // A quorum is restored by hand on each machine, and so are clusters that the backup lacks.
         Fault.OldLedger => world.Plan.Clusters.Count == 2 && round.Faults.Count == 0,
 

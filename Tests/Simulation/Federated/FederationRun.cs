@@ -56,6 +56,7 @@ internal sealed class FederationRun(World world)
         await new SetUp(world, _fed).RunAsync();
         await _applications.CreateLocalTopicsAsync();
         await (_applications.Followers?.SetUpAsync(_fed) ?? Task.CompletedTask);
+        await (_applications.Reading?.SetUpAsync() ?? Task.CompletedTask);
         var audit = new Audit(world, _fed, new(world, _fed, _applications, Removals), _applications);
         await audit.BeginAsync();
         await _applications.ProveAsync();
@@ -69,6 +70,7 @@ internal sealed class FederationRun(World world)
             await audit.RunAsync(round);
         }
 
+        await audit.EndAsync();
         world.Story.Count("records acknowledged", world.History.Writes.Count(static write => write.IsAcknowledged));
     }
 

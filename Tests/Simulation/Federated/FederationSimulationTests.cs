@@ -59,6 +59,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("OffsetsOvertakeTransactions", 10, "Bundle SlowLinks AlterBundle KillRegion Failover")]
     [InlineData("MoveDropsDeadLetterTopic", 4, "ShareGroups SecondCluster MoveTenant")]
     [InlineData("GroupSettingsStayBehind", 1, "Groups MoveTopic")]
+    [InlineData("OffsetsFollowTheOwner", 2, "SharedTopics SecondCluster MoveTopic")]
     [InlineData("LibrdkafkaKeepsOldId", 9, "Transactions SecondCluster MoveTenant")]
     [InlineData("TruncationIgnoresBucket", 2, "Tiering Transactions KillRegion Failover SlowLinks")]
     [InlineData("FailoverToEmptyMirror", 31, "AutoFailover RemoveMirror EmptyDisks KillRegion SlowLinks")]

@@ -37,7 +37,7 @@ internal static class MachineConfig
             file["broker"] = BrokerSection(machine, cluster, world);
         }
 
-        if (world.Plan.Has(Feature.Followers) && machine.Roles.Contains("gateway"))
+        if ((world.Plan.Has(Feature.Followers) || world.Plan.Has(Feature.SharedTopics)) && machine.Roles.Contains("gateway"))
         {
             var tenants = new { bind = $"{machine.Address}:{SignInPort}", security = "sasl-plaintext" };
             var number = world.GatewaysOf(machine.Region).IndexOf(machine);

@@ -27,6 +27,7 @@ internal enum Feature
     Followers,
     Zones,
     Policies,
+    SharedTopics,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
@@ -58,7 +59,13 @@ internal sealed record TopicPlan(string Name, string FirstHome)
 
     public bool IsInBundle => Name.StartsWith(Plan.BundlePrefix, StringComparison.Ordinal);
 
-    public string ClusterName => $"demo.{Name}";
+    /// <summary>The owner's name for it.</summary>
+    public string OwnName { get => field ?? Name; init; }
+
+    public string ClusterName => $"demo.{OwnName}";
+
+    /// <summary>The topic under the name that its reader uses.</summary>
+    public TopicPlan Attached() => this with { Name = $"shared-{Name}", OwnName = Name };
 
     public override string ToString() => Name;
 }
@@ -86,6 +93,7 @@ internal sealed class Plan
         Dictionary<Feature, bool> bySeed = new()
         {
             [Feature.Zones] = seed % 4 < 2, [Feature.Followers] = seed % 2 == 0, [Feature.Policies] = seed % 5 == 4,
+            [Feature.SharedTopics] = seed % 3 == 2,
         };
         Features.UnionWith(bySeed.Keys.Where(feature => focus.Has($"{feature}", bySeed[feature])));
         foreach (var feature in Enum.GetValues<Feature>().Except(bySeed.Keys).OrderBy(_ => random.NextBits()))

@@ -60,6 +60,9 @@ internal static class RevertedFixes
     [Hook(typeof(CommitRules), "IsInCommitLog", Bug = "OffsetsOvertakeTransactions")]
     public static bool IsNotLogged(GroupCommit commit, object bundle, object image) => false;
 
+    [Hook(typeof(ReaderLookUps), nameof(ReaderLookUps.ReaderOf), Bug = "OffsetsFollowTheOwner")]
+    public static string? NoReader(object image, string group, string topic) => null;
+
     [Hook(typeof(GroupSettingsMirror), "Follow", Bug = "GroupSettingsStayBehind")]
     public static IEnumerable<RegionCall> CopyNoSettings(object mirror, object source, object other) => [];
 

@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Kernel.Machines;
+using Protocol.Transport;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Network;
 using Tests.Simulation.Federated.Runtime;
@@ -46,6 +47,9 @@ internal sealed class World
 
     public History History { get; } = new();
 
+    /// <summary>The credential of the tenant that reads shared topics; null until it exists.</summary>
+    public BrokerAccess? ReaderAccess { get; set; }
+
     /// <summary>Whether the present round has no fault. Then clients can rely on more.</summary>
     public bool IsCalm { get; set; }
 
@@ -78,9 +82,9 @@ internal sealed class World
 
     public List<Machine> BrokersOf(string cluster) => Machines.FindAll(machine => machine.Cluster?.Name == cluster);
 
-    /// <summary>The cluster on which the tenant lives in a region.</summary>
-    public ClusterPlan ClusterIn(string region) =>
-        Plan.Clusters.Single(one => one.Name == Ledger.PlacementOf(new RegionId(region), "demo"));
+    /// <summary>The cluster on which a tenant lives in a region.</summary>
+    public ClusterPlan ClusterIn(string region, string tenant = "demo") =>
+        Plan.Clusters.Single(one => one.Name == Ledger.PlacementOf(new RegionId(region), tenant));
 
     public string BucketOf(string cluster) => Directory.CreateDirectory(Path.Combine(Folder, "buckets", cluster)).FullName;
 

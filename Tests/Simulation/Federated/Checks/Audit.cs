@@ -1,4 +1,5 @@
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Grants;
 using Tests.Simulation.Federated.Operating;
 
 namespace Tests.Simulation.Federated.Checks;
@@ -13,8 +14,11 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
 
     private readonly SettingChecks _settings = new(world);
     private readonly ReplicaChecks _replicas = new(world);
+    private readonly GrantChecks? _grants = applications.Reading is { } tenant ? new(world, tenant) : null;
 
     public Task BeginAsync() => _settings.BeginAsync();
+
+    public Task EndAsync() => _grants?.RevokeAsync() ?? Task.CompletedTask;
 
     public async Task RunAsync(Round round)
     {
@@ -34,6 +38,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
 
         await advice.DecideAsync();
         applications.Followers?.RestartIfNeeded();
+        await (_grants?.AttachAgainAsync() ?? Task.CompletedTask);
         await applications.ProveAsync();
         var after = await TopicLogs.ReadAsync(world, isCommitted: true);
         records.AfterDecisions(before, after);
@@ -44,6 +49,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         }
 
         await _replicas.MirrorsAsync(after);
+        await (_grants?.RequireAsync(after, _replicas) ?? Task.CompletedTask);
         await Task.WhenAll(applications.Readers.Select(reader => _replicas.ReaderAsync(reader, round)));
         await (applications.Member is { } member ? _replicas.OffsetsAsync(member) : Task.CompletedTask);
         await (world.Plan.Has(Feature.Groups) ? _replicas.IdleGroupAsync(world.Plan["orders"]) : Task.CompletedTask);

@@ -8,10 +8,11 @@ internal sealed class ReplicaChecks(World world)
 {
     public Task MirrorsAsync(TopicLogs home) => Task.WhenAll(world.Plan.Topics.SelectMany(topic => world.RegionsOf(topic).Skip(1).Select(
         region => World.EventuallyAsync("N3", async () =>
-        {
-            var (mirrored, original) = (Latest(await world.ReadAsync(region, topic.Name, isCommitted: true)), Latest(home.Records[topic]));
-            return Difference($"{topic} in {region}", original.Except(mirrored), mirrored.Except(original));
-        }))));
+            Compare($"{topic} in {region}", await world.ReadAsync(region, topic.Name, isCommitted: true), home.Records[topic])))));
+
+    /// <summary>The first difference between a replica and the home; null if there is none.</summary>
+    public string? Compare(string subject, List<Stored> replica, List<Stored> home) =>
+        Difference(subject, Latest(home).Except(Latest(replica)), Latest(replica).Except(Latest(home)));
 
     public async Task ReaderAsync(EpochReader reader, Round round)
     {
@@ -25,7 +26,7 @@ internal sealed class ReplicaChecks(World world)
         {
             await reader.TryStepAsync();
             var log =
-                (await world.ReadAsync(reader.Region, reader.Topic.Name, isCommitted: false)).FindAll(static one => one.Partition == 0);
+                (await world.ReadAsync(reader.Region, reader.Topic.OwnName, isCommitted: false)).FindAll(static one => one.Partition == 0);
 
             // A home that has lost a disk may use the leader epoch of its lost records again.
             var lost = reader.Records.Except(log).Where(record => round.WasRemoved(world.History.Writes[record.Id])).ToList();

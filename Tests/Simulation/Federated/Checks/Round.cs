@@ -63,7 +63,7 @@ internal sealed class Round(World world)
         _removed = [.. before.Except(OnAllReplicas(cluster))];
         if (disks == cluster.Brokers)
         {
-            var others = world.Plan.Regions.Select(world.ClusterIn).Where(other => other != cluster);
+            var others = world.Plan.Regions.Select(region => world.ClusterIn(region)).Where(other => other != cluster);
             var held = others.SelectMany(other =>
                 Holdings(other).Where(id => world.RegionsOf(world.History.Writes[id].Topic).Contains(other.Region)));
             Destroyed.UnionWith(_removed.Except(held).Except(fault == Fault.LoseCluster ? InKeptCopy(cluster.Region) : []));

@@ -7,10 +7,11 @@ namespace Tests.Simulation.Federated.Checks;
 /// <summary>Topics and a group keep their effective settings, wherever their home is (N8).</summary>
 internal sealed class SettingChecks(World world)
 {
+    public const string StartSetting = "share.auto.offset.reset";
+
     private const sbyte Topic = 2;
     private const sbyte Group = 32;
     private const string GroupSetting = "consumer.session.timeout.ms";
-    private const string StartSetting = "share.auto.offset.reset";
 
     private static readonly string[] Names =
         ["retention.ms", "max.message.bytes", "cleanup.policy", "message.timestamp.type", "segment.ms", "rpo.max", GroupSetting];

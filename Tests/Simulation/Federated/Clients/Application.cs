@@ -10,6 +10,9 @@ internal abstract class Application(World world)
     /// <summary>Set if it goes where the gateways send it, instead of choosing its region.</summary>
     public Followers? Followers { get; init; }
 
+    /// <summary>Whether it belongs to the tenant that reads shared topics.</summary>
+    public bool IsOfReader { get; init; }
+
     protected World World => world;
 
     /// <inheritdoc cref="KafkaClient.Software"/>
@@ -24,7 +27,8 @@ internal abstract class Application(World world)
         {
             _client?.Dispose();
             var gateway = world.Random.Pick(world.GatewaysOf(region));
-            _client = new(world, region) { Software = Software, Server = (gateway, MachineConfig.GatewayPort), Zone = gateway.Zone };
+            var (access, port) = IsOfReader ? (world.ReaderAccess, MachineConfig.SignInPort) : (null, MachineConfig.GatewayPort);
+            _client = new(world, region) { Software = Software, Server = (gateway, port), Zone = gateway.Zone, Access = access };
             Restart();
         }
 

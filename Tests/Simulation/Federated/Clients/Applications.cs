@@ -2,6 +2,7 @@ using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Following;
+using Tests.Simulation.Federated.Grants;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -65,7 +66,11 @@ internal sealed class Applications
         }
 
         _all.AddRange(plan.Regions.Select(region => new EpochReader(world, orders, region)));
+        Reading = plan.Has(Feature.SharedTopics) ? new(world) : null;
+        _all.AddRange(Reading?.Applications ?? []);
     }
+
+    public ReadingTenant? Reading { get; }
 
     public Followers? Followers { get; }
 

@@ -12,6 +12,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
     private int _lastEpoch = -1;
     private int? _leaderEpoch;
     private int _highestEpoch = -1;
+    private bool _isRewindDue;
 
     public TopicPlan Topic => topic;
 
@@ -26,8 +27,17 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         (_position, _lastEpoch, _highestEpoch) = (0, -1, -1);
     }
 
+    /// <summary>Rewinds after the present step, whose fetch may still be retried.</summary>
+    public void RewindLater() => (_isRewindDue, _highestEpoch) = (true, -1);
+
     protected override string ChooseRegion(string? present)
     {
+        if (_isRewindDue)
+        {
+            (_isRewindDue, _leaderEpoch) = (false, null);
+            Rewind();
+        }
+
         if (!World.RegionsOf(topic).Contains(Region))
         {
             Region = World.HomeOf(topic);

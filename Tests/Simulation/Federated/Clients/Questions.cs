@@ -1,11 +1,15 @@
+using Protocol.Transport;
+
 namespace Tests.Simulation.Federated.Clients;
 
 internal static class Questions
 {
     /// <summary>Makes requests that a region has to serve once the faults are over (N6).</summary>
-    public static async Task<T> AskAsync<T>(this World world, string region, string purpose, Func<KafkaClient, Task<T>> ask)
+    public static async Task<T> AskAsync<T>(
+        this World world, string region, string purpose, Func<KafkaClient, Task<T>> ask, BrokerAccess? access = null)
     {
-        using var client = new KafkaClient(world, region);
+        var port = access is null ? MachineConfig.GatewayPort : MachineConfig.SignInPort;
+        using var client = new KafkaClient(world, region) { Access = access, Server = (world.ControlOf(region), port) };
         T answer = default!;
         await World.EventuallyAsync("N6", async () =>
         {

@@ -39,8 +39,10 @@ internal sealed class QueueWorker(World world, TopicPlan topic) : Application(wo
             GroupId = Group, MemberId = _id, MemberEpoch = _epoch, SubscribedTopicNames = [topic.Name],
         };
         _epoch = (await client.CallAsync(heartbeat, 1, static (ShareGroupHeartbeatResponse answer) => answer.ErrorCode)).MemberEpoch;
-        var metadata = await client.CallAsync(
-            new MetadataRequest { Topics = [new() { Name = topic.Name }] }, 12, static (MetadataResponse one) => one.Topics[0].ErrorCode);
+
+        // After a revocation, a reader would create a topic of its own with that name.
+        var describe = new MetadataRequest { Topics = [new() { Name = topic.Name }], AllowAutoTopicCreation = !IsOfReader };
+        var metadata = await client.CallAsync(describe, 12, static (MetadataResponse one) => one.Topics[0].ErrorCode);
         for (var partition = 0; partition < TopicPlan.Partitions; partition++)
         {
             await WorkAsync(client, metadata.Topics[0].TopicId, partition);

@@ -3,6 +3,7 @@ using Federation.Core.Homes;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Following;
+using Tests.Simulation.Federated.Grants;
 
 namespace Tests.Simulation.Federated.Operating;
 
@@ -23,6 +24,9 @@ internal enum Command
     RemoveRegion,
     DeleteRecords,
     DeleteTopic,
+    MoveReader,
+    Revoke,
+    GrantAgain,
 
     // These and only these need followers.
     SwitchClients,
@@ -81,6 +85,9 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.ChangeFailover => world.Plan.Regions.Count > 2 ? 2 : 0,
         Command.DeleteRecords or Command.DeleteTopic => world.Plan.Has(Feature.Deletions) ? 3 : 0,
         Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
+        Command.MoveReader => applications.Reading?.FreeClusters.Any() == true ? 6 : 0,
+        Command.Revoke => applications.Reading?.Reads(_orders) == true ? 2 : 0,
+        Command.GrantAgain => applications.Reading?.Reads(_orders) == false ? 10 : 0,
         >= Command.SwitchClients when applications.Followers is null => 0,
         Command.SwitchClients => 8,
         Command.SwitchBack => applications.Followers!.Routing.Routes.WithoutReturns().Switches.IsEmpty ? 0 : 10,
@@ -95,7 +102,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         world.Plan.Clusters.Where(cluster => cluster != world.ClusterIn(cluster.Region) && world.BrokersOf(cluster.Name).Count > 0);
 
     private IEnumerable<string> OldCopies() =>
-        world.Ledger.MovedTenants.Values.SelectMany(static tenant => tenant.OldCopies).Select(static copy => copy.Cluster);
+        world.Ledger.MovedTenants.Where(static one => one.Key.EndsWith("/demo", StringComparison.Ordinal))
+            .SelectMany(static one => one.Value.OldCopies).Select(static copy => copy.Cluster);
 
     private bool IsSpareInBundle() => world.Ledger.BundleOf(world.Ledger.Topics[$"demo.{Plan.SpareTopic}"]) is not null;
 
@@ -112,6 +120,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.RemoveRegion => removals.RemoveRegionAsync(round, region),
         Command.DeleteRecords => removals.DeleteRecordsAsync(round),
         Command.DeleteTopic => removals.ReplaceTopicAsync(region),
+        Command.Revoke => applications.Reading!.RevokeAsync(region),
+        Command.GrantAgain => applications.Reading!.AttachAsync(applications.Reading.Orders, region),
         >= Command.SwitchClients => SendFollowersAsync(applications.Followers!, command, region),
         _ => fed.RunAsync(ArgumentsOf(command), region),
     };
@@ -123,6 +133,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.AlterBundle => $"bundle alter app {(IsSpareInBundle() ? "--remove-topic" : "--topic")} {Plan.SpareTopic}",
         Command.CleanUpTenant => $"tenant clean-up demo --cluster {OldCopies().First()} "
             + (round.Has(Fault.DirectWrites) ? "" : Sometimes("--accept-loss")),
+        Command.MoveReader =>
+            $"tenant move {ReadingTenant.Name} --to-cluster {applications.Reading!.FreeClusters.First().Name} --replace --no-wait",
         Command.DrainRegion => $"region drain {world.HomeOf(_orders)} {Sometimes("--accept-wait")}",
         Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss "
             + (applications.Followers is null ? "" : Sometimes("--clients")),

@@ -41,10 +41,20 @@ internal sealed class Fed(World world)
         }
     }
 
-    public async Task<BrokerAccess> CreateCredentialAsync(string name)
+    /// <summary>`fed tenant create` would also test the tenant, with a client that the virtual network does not have.</summary>
+    public async Task CreateTenantAsync(string name, string cluster)
+    {
+        world.Story.Tell($"the operator creates tenant {name} on {cluster}");
+        using var client = new ControlClient(UrlOf(world.Plan.Home));
+        var create = ControlCall.Post($"/v1/tenants", TenantJson.Default.TenantResource)
+            .WithBody(new CreateTenantBody { Name = name, Clusters = [cluster] }, TenantJson.Default.CreateTenantBody);
+        await client.SendAsync(create, CancellationToken.None);
+    }
+
+    public async Task<BrokerAccess> CreateCredentialAsync(string name, string tenant = "demo")
     {
         using var client = new ControlClient(UrlOf(world.Plan.Home));
-        var issued = await client.SendAsync(CredentialCalls.Create("demo", new() { Name = name }), CancellationToken.None);
+        var issued = await client.SendAsync(CredentialCalls.Create(tenant, new() { Name = name }), CancellationToken.None);
         return new() { User = issued.Value.Username, Password = issued.Value.Password, Mechanism = BrokerAccess.ScramSha256 };
     }
 

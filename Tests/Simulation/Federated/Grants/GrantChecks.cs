@@ -1,0 +1,119 @@
+using Federation.Core.TenantMoves;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Grants;
+
+/// <summary>The rules S1 to S5 for shared topics.</summary>
+internal sealed class GrantChecks(World world, ReadingTenant tenant)
+{
+    private const int RevocationMs = 5_000;
+
+    /// <summary>Checks a revocation of the round, and undoes it.</summary>
+    public async Task AttachAgainAsync()
+    {
+        if (!tenant.Reads(tenant.Orders))
+        {
+            await RequireRevokedAsync([.. world.Plan.Regions.Select(Connect)]);
+        }
+
+        await tenant.AttachAllAsync();
+        await tenant.AwaitSettingAsync();
+    }
+
+    public async Task RequireAsync(TopicLogs logs, ReplicaChecks replicas)
+    {
+        foreach (var group in tenant.Groups)
+        {
+            var (topic, records) = (group.Topic, logs.Records[world.Plan[group.Topic.OwnName]]);
+            await Task.WhenAll(world.RegionsOf(topic).Select(region => World.EventuallyAsync("S2", async () => replicas.Compare(
+                $"{topic} in {region}", await tenant.AskAsync(region, "read", client => client.ReadAllAsync(topic.Name, true)), records))));
+            var wanted = records.FindAll(record => !logs.Replaces(world.History.Writes[record.Id]));
+            await RequireDeliveredAsync(group, group.Delivered, wanted.Where(static record => record.Partition == 0));
+            if (tenant.Worker is { } worker && worker.Topic == topic)
+            {
+                await RequireDeliveredAsync(worker, worker.Delivered, wanted);
+            }
+
+            await Task.WhenAll(world.RegionsOf(topic).Select(region => RequireLastCommitAsync(group, region)));
+            await Task.WhenAll(world.RegionsOf(topic).Select(region => RequireReadOnlyAsync(topic, region)));
+            await RequireNoOtherCopyAsync(topic);
+        }
+    }
+
+    /// <summary>Each run ends with a revocation that has to reach open connections.</summary>
+    public async Task RevokeAsync()
+    {
+        var clients = world.RegionsOf(tenant.Orders).ConvertAll(Connect);
+        await Task.WhenAll(clients.Select(client =>
+            World.EventuallyAsync("N6", async () => await CanReadAsync(client) ? null : $"the reader cannot read in {client.Region}")));
+        Invariant.Require("N6", await tenant.RevokeAsync(world.Plan.Home) == 0, "the sharing cannot be ended");
+        await RequireRevokedAsync(clients);
+    }
+
+    private static Task RequireDeliveredAsync(Application consumer, HashSet<int> delivered, IEnumerable<Stored> wanted) =>
+        World.EventuallyAsync("S1", async () => await consumer.TryStepAsync() ?? wanted.Where(record => !delivered.Contains(record.Id))
+            .Select(record => $"the reader's {consumer.GetType().Name} has skipped {record}").FirstOrDefault());
+
+    private KafkaClient Connect(string region) => new(world, region)
+    {
+        Access = world.ReaderAccess, Server = (world.GatewaysOf(region)[^1], MachineConfig.SignInPort), DeliveryTimeoutMs = -1,
+    };
+
+    private Task RequireLastCommitAsync(SharedConsumer group, string region) => World.EventuallyAsync("N9", async () =>
+    {
+        // For commits that pass through Apache Kafka, the regions' clocks decide.
+        var offset = await tenant.AskAsync(region, "read offsets", client => client.CommittedAsync(GroupMember.Group, group.Topic));
+        var isEarlierAllowed = world.Plan.Has(Feature.ApacheKafka) && world.Plan.Has(Feature.SkewedClocks);
+        return offset == group.LastCommit || (isEarlierAllowed && offset >= 0 && offset < group.LastCommit) ? null
+            : $"the reader's group has the offset {offset} for {group.Topic} in {region}, not {group.LastCommit}";
+    });
+
+    private async Task RequireReadOnlyAsync(TopicPlan topic, string region)
+    {
+        var write = ProducerSession.RequestFor(new(id: 0, topic, partition: 0, key: 0, null), topic.Name, new RecordBatchBuilder());
+        var answer = await tenant.AskAsync(region, "produce", client => client.CallAsync(write, 9, static (ProduceResponse _) => 0));
+        var error = (ErrorCode)answer.Responses[0].PartitionResponses[0].ErrorCode;
+        Invariant.Require("S3", error == ErrorCode.TopicAuthorizationFailed, $"a write to {topic} in {region} gets {error}");
+    }
+
+    private async Task RequireRevokedAsync(List<KafkaClient> clients)
+    {
+        await Task.Delay(RevocationMs);
+        foreach (var client in clients)
+        {
+            Invariant.Require("S4", !await CanReadAsync(client), $"the reader still reads {tenant.Orders} in {client.Region}");
+            client.Dispose();
+        }
+
+        await RequireNoOtherCopyAsync(tenant.Orders);
+    }
+
+    private async Task<bool> CanReadAsync(KafkaClient client)
+    {
+        try
+        {
+            await client.FetchAsync(tenant.Orders.Name, partition: 0, offset: 0, isCommitted: false);
+            return true;
+        }
+        catch (RequestFailedException e)
+        {
+            return e.Error == ErrorCode.OffsetOutOfRange;
+        }
+    }
+
+    private Task RequireNoOtherCopyAsync(TopicPlan topic)
+    {
+        bool MayHave(ClusterPlan cluster) => cluster == world.ClusterIn(cluster.Region)
+            || world.Ledger.MovesOf(new(cluster.Region), "demo")?.OldCopies.Any(copy => copy.Cluster == cluster.Name) == true
+            || (tenant.Reads(topic) && world.RegionsOf(topic).Contains(cluster.Region)
+                && cluster == world.ClusterIn(cluster.Region, ReadingTenant.Name));
+
+        return World.EventuallyAsync("S5", () => Task.FromResult(world.Machines.Where(one => one.Cluster is { } at && !MayHave(at))
+            .Where(broker => Disks.RecordsOf(broker).Any(id => world.History.Writes[id].Topic.Name == topic.OwnName))
+            .Select(broker => $"{broker.Name} still has a copy of {topic.OwnName}").FirstOrDefault()));
+    }
+}

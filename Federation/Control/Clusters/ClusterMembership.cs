@@ -2,6 +2,7 @@ using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Measurements;
 using Federation.Core.Clusters;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
@@ -124,7 +125,8 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         var before = ledger.Image;
         var cluster = before.FindCluster(name) ?? before.Clusters.GetValueOrDefault(name);
         var tenants = cluster is null ? [] : TenantsOn(before, cluster);
-        var isLost = acceptsLoss && cluster is { IsMember: true, IsDefault: false } && before.Regions.ContainsKey(cluster.Region.Name) && TenantPlacements.On(before, cluster).Any();
+        var isLost = acceptsLoss && cluster is { IsMember: true, IsDefault: false } && before.Regions.ContainsKey(cluster.Region.Name)
+            && (TenantPlacements.On(before, cluster).Any() || SharedCopyRules.WhyNeeded(before, cluster) is not null);
         if (isLost)
         {
             var answer = await TryAskAsync(cluster!.Region, new MeasureCall.ReadClusters(name), cancel).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
 
 namespace Federation.Core.Clusters;
@@ -10,6 +11,9 @@ namespace Federation.Core.Clusters;
 /// </summary>
 public sealed class ClusterImages
 {
+    // Workers notice changes by reference, also those of a removed cluster until they are stopped.
+    private static readonly TenantDirectory NoTenants = new() { Tenants = FederationImage.Empty.Tenants.Tenants.Clear() };
+
     private readonly RegionId _region;
     private readonly Dictionary<string, FederationImage> _images;
 
@@ -130,7 +134,7 @@ public sealed class ClusterImages
         return whole with
         {
             Scope = (_region, cluster),
-            Tenants = parts?.Tenants ?? new() { Tenants = from.Tenants.Tenants.Clear() },
+            Tenants = parts?.Tenants ?? NoTenants,
             TopicIndex = from.TopicIndex, Leaving = from.Leaving, ActiveActive = from.ActiveActive, Bundles = from.Bundles, Leftovers = from.Leftovers,
         };
     }

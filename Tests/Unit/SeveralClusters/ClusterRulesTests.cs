@@ -300,6 +300,13 @@ public sealed class ClusterRulesTests
         Assert.Same(Image, new ClusterImages(Us).With(Image).Of("us"));
     }
 
+    [Fact]
+    public void The_tenants_of_a_removed_cluster_do_not_seem_to_change()
+    {
+        var images = new ClusterImages(Eu).With(Image);
+        Assert.Same(images.Of("eu-2").Tenants, images.Of("eu-2").Tenants);
+    }
+
     private List<string> Create(params string[] tenants)
     {
         foreach (var tenant in tenants)

@@ -44,6 +44,35 @@ public sealed class SharedCopyTests
         Assert.Equal(written, Take(consumer, 25).TakeLast(5));
     }
 
+    [Fact(Explicit = true)]
+    public async Task The_owner_compacts_only_what_the_copy_has()
+    {
+        await using var federation = _federation = new(RegionPlan.Single("us").WithCluster("second")) { HasTls = false };
+        federation["us"][1].Settings["broker.properties.log.cleaner.backoff.ms"] = 200;
+        await federation.StartAsync();
+        (_owner, _reader) = (await federation.NewTenantAsync("us"), await federation.NewTenantAsync("second"));
+        string[] topics = ["orders", "private"];
+        await Task.WhenAll(topics.Select(topic => FedAsync($"topic create {topic} --tenant {_owner.Name} --home us --partitions 1 "
+            + "--config cleanup.policy=compact --config segment.ms=100 --config min.cleanable.dirty.ratio=0.01")));
+        await FedAsync($"topic grant orders --tenant {_owner.Name} --to {_reader.Name}");
+        await FedAsync($"topic attach {_owner.Name}/orders --tenant {_reader.Name} --as input");
+        using var producer = new ProducerBuilder<string, string>(_owner.Client("us")).Build();
+        using var consumer = new ConsumerBuilder<string, string>(new ConsumerConfig(_owner.Client("us")) { GroupId = "g" }).Build();
+        async Task<long> FirstOffsetAsync(string topic)
+        {
+            await Task.WhenAll(topics.Select(each => producer.ProduceAsync(each, new() { Key = "key", Value = "value" })));
+            consumer.Assign(new TopicPartitionOffset(topic, 0, Offset.Beginning));
+            return consumer.Consume(Limit).Offset;
+        }
+
+        var second = federation["us"].Of("second")[0];
+        await second.KillAsync();
+        await Wait.UntilAsync(async () => await FirstOffsetAsync("private") > 5, Limit, () => federation.Output);
+        Assert.Equal(0, await FirstOffsetAsync("orders"));
+        await second.StartAsync();
+        await Wait.UntilAsync(async () => await FirstOffsetAsync("orders") > 5, Limit, () => federation.Output);
+    }
+
     [Theory(Explicit = true)]
     [InlineData(false)]
     [InlineData(true)]

@@ -45,6 +45,9 @@ internal sealed class SharedLogs(MoveRun run)
     /// <summary>Why the tenant cannot continue on the target where the source was at its reading; null if it can.</summary>
     public string? WhyBehind() => run.Attached.Select(WhyBehind).FirstOrDefault(static why => why is not null);
 
+    /// <summary>At the switch, groups may have committed offsets within open transactions.</summary>
+    private long GoalOf(SampledLog log) => run.Move.IsHeld() ? log.End : log.Stable;
+
     private All Read(string cluster, Action<ClusterTopics> result) =>
         _topics.Count == 0 ? new([]) : ClusterTopics.ReadNamed(cluster, _topics.ConvertAll(static topic => topic.ClusterName), result);
 
@@ -61,7 +64,7 @@ internal sealed class SharedLogs(MoveRun run)
 
         var hasRecords = image.IsReadableOn(topic, region, run.To) && Target.GetValueOrDefault(name) is { } target
             && (Source.GetValueOrDefault(name)?.Logs ?? []).Index()
-                .All(log => log.Index < target.Logs.Length && target.Logs[log.Index].End >= log.Item.Stable);
+                .All(log => log.Index < target.Logs.Length && target.Logs[log.Index].End >= GoalOf(log.Item));
         return hasRecords ? null : $"{run.To} does not have the last records of the shared topic {name} yet";
     }
 }

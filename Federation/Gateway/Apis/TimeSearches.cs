@@ -1,4 +1,5 @@
 using Federation.Core.ApacheKafka;
+using Federation.Core.Grants;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Kernel.Machines;
@@ -58,8 +59,13 @@ internal sealed class TimeSearches(GatewayRequest r, UpstreamBroker broker, List
             .Where(asked => asked.Timestamp is >= 0 or TimeSearch.MaxTimestamp && MayHaveMarkers(r, topic.Name))
             .Select(asked => ((topic.Name, asked.PartitionIndex), asked.Timestamp)));
 
-    private static bool MayHaveMarkers(GatewayRequest r, string name) => r.Connection.Moves.Arrival.IsRebuilt()
-        || r.Connection.Image?.Topics.GetValueOrDefault(name)?.HasEqualBytes(r.Tenant.View.Region) == false;
+    private static bool MayHaveMarkers(GatewayRequest r, string name)
+    {
+        var (image, region) = (r.Connection.Image, r.Tenant.View.Region);
+        return r.Connection.Moves.Arrival.IsRebuilt()
+            || (image?.Topics.GetValueOrDefault(name) is { } topic && image.IsRebuiltIn(topic, region))
+            || image?.CopyOn(image.PlacementOf(region, r.Tenant.Names.Tenant.Name), name) is { IsOnKafka: true };
+    }
 
     private async ValueTask CorrectAsync(string topic, Found found, TimeSearch search)
     {

@@ -1,6 +1,8 @@
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Federation.Control.Groups;
 using Federation.Core.Homes;
+using Protocol.Transport.Clusters;
 using Tests.Unit.SeveralClusters;
 
 namespace Tests.Unit.Grants;
@@ -47,6 +49,7 @@ public sealed class RunningCopyTests(RunningClusters regions) : IClassFixture<Ru
         const string Topic = "shop.orders";
         var (owner, reader, end) = (await ShareAsync("shop", "bank"), "eu-2", 3);
         Commit(reader, "bank.app", Topic, end);
+        await StartOffsetAsync(reader, "bank.queue", Topic, set: 2);
 
         // A cancelled move has used the copy, and leaves it there.
         await regions.OutputAsync("topic create other --tenant shop --home eu");
@@ -62,6 +65,7 @@ public sealed class RunningCopyTests(RunningClusters regions) : IClassFixture<Ru
             await Wait.UntilAsync(async () => (await regions.TopicsAsync(to == "eu" ? "eu-2" : "eu", tenant)).All(static t => t == Topic));
             reader = tenant == "bank" ? to : reader;
             Assert.Equal(end, Committed(reader, "bank.app", Topic).Value);
+            Assert.Equal(2, await StartOffsetAsync(reader, "bank.queue", Topic));
             await WriteAsync(owner);
             await UntilAsync(reader, Topic, 0, end += 3);
             Commit(reader, "bank.app", Topic, end);
@@ -107,6 +111,17 @@ public sealed class RunningCopyTests(RunningClusters regions) : IClassFixture<Ru
     {
         using var consumer = Consumer(cluster, group);
         return consumer.Committed([new(topic, 0)], Limit)[0].Offset;
+    }
+
+    private async Task<long> StartOffsetAsync(string cluster, string group, string topic, long? set = null)
+    {
+        var broker = Federation.Core.Clusters.BootstrapAddress.Parse(regions.Broker(cluster))!;
+        await using var client = new ClusterClient(new ClusterAddress([broker]), "tests");
+        var calls = new GroupCoordinatorCalls(client, broker, group);
+        await Wait.UntilAsync(async () =>
+            set is null || await calls.SetOffsetsAsync(isShare: true, [new(new(topic, 0), set.Value)], CancellationToken.None) == default);
+        var (groups, _) = await ClusterGroups.ReadAsync(client, [broker], name => name == group, CancellationToken.None);
+        return Assert.Single(groups).Offsets[new(topic, 0)].Offset;
     }
 
     private Task UntilAsync(string cluster, string topic, long start, long end, int partition = 0) => Wait.UntilAsync(() => Task.Run(() =>

@@ -1,6 +1,12 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Grants;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
+using Tests.Unit.Homes;
+using Tests.Unit.KafkaReplicas;
 using static Federation.Core.Homes.FederationCommand;
 
 namespace Tests.Unit.Grants;
@@ -80,6 +86,47 @@ public sealed class SharedCopyRulesTests
         Refuse(new BeginTenantMove("bank", "kafka", default, default, new()), "cannot have the shared topic shop/orders");
         Accept(new DetachTopic("bank", "input"), new PlaceTenant("bank", "kafka"));
         Refuse(new AttachTopic("bank", "shop", "orders", "input"), "cannot have the shared topic shop/orders");
+    }
+
+    [Theory]
+    [InlineData(null, 1, 2, 3, 4)]
+    [InlineData("from offset 2 on", 1, 2)]
+    [InlineData("from offset 1 on", 1, 7, 8, 9)]
+    [InlineData("--take-over")]
+    public void A_copy_without_readers_is_deleted_only_if_the_owner_has_its_records(string? problem, params int[] ofOwner)
+    {
+        var (source, target) = (ClusterWith(ofOwner), ClusterWith([1, 2, 3]));
+        var sourceId = source.Topics.GetValueOrDefault(Copy.Topic)?.Id ?? HomeId;
+        Accept(Note(Copy with { KafkaId = target.Topics[Copy.Topic].Id }), new DetachTopic("bank", "input"));
+        var ledger = new OrdersLedger { Image = _image.WithTopic(Orders with { KafkaReplicas = [new(Eu, sourceId, IsFilling: false)] }) };
+        var driver = new MachineDriver(Eu);
+        var keeper = new CopyKeeper(driver.Machine);
+        FederationReply Execute(FederationCommand command)
+        {
+            (var reply, ledger.Image) = FederationLedger.Simulate(ledger.Image, command, default);
+            return reply;
+        }
+
+        driver.Run(ledger, seconds: 20, call => call switch
+        {
+            KafkaCall kafka => kafka.SendWith(call.Cluster == "kafka" ? target : source),
+            RegionCall.Execute execute => Execute(execute.Command),
+            RegionCall.DeleteTopic { Cluster: "kafka" } delete => target.Delete(delete.TopicId) == default ? null : "unknown",
+            TenantCall.CopyTopics => Array.Empty<PartitionMirrorStatus>(),
+            _ => ClusterKind.ApacheKafka,
+        });
+        var left = problem is null ? 0 : 1;
+        Assert.Equal((left, left, left), (target.Topics.Count, ledger.Image.SharedCopies.Count, keeper.Problems.Count()));
+        Assert.All(keeper.Problems, found => Assert.Contains(problem!, found.Text, StringComparison.Ordinal));
+    }
+
+    /// <summary>Without values, the cluster lacks the topic.</summary>
+    private static KafkaModel ClusterWith(int[] values)
+    {
+        var cluster = new KafkaModel();
+        var log = cluster.Create(values.Length > 0 ? "shop.orders" : "other", partitions: 1).Logs[0];
+        Array.ForEach(values, value => log.Produce(ModelLog.BatchOf([(value, 1)], new())));
+        return cluster;
     }
 
     private static NoteSharedCopy Note(SharedCopy copy) => new("shop", Eu, copy, IsDeleted: false);

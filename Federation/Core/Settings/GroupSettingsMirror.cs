@@ -100,6 +100,12 @@ internal sealed class GroupSettingsMirror
         _copied = _copied.RemoveRange(_copied.Keys.Where(key => own.GetValueOrDefault(key)?.Value != _copied[key]));
         source.AfterGap.IntersectWith(keys);
 
+        // So can the removal of a lost cluster. Its tenants have no settings on their next one.
+        bool HasMoved(string tenant) => source.Image is { } last
+            && new[] { _machine.Region, source.Region }.Any(one => last.PlacementOf(one, tenant) != image.PlacementOf(one, tenant));
+        source.AfterGap.UnionWith(keys.Where(key => HasMoved(QualifiedName.Parse(key.Group).Tenant)));
+        source.Image = image;
+
         // A cluster that refuses the dead-letter topic still gets the group's other settings.
         foreach (var some in keys.GroupBy(static key => (key.Group, key.Name is DeadLetter.TopicSetting or DeadLetter.CopySetting)))
         {
@@ -166,6 +172,9 @@ internal sealed class GroupSettingsMirror
         public HashSet<Key> AfterGap { get; } = [];
 
         public Dictionary<string, MetadataPosition> Positions { get; } = [];
+
+        /// <summary>The ledger at the last comparison.</summary>
+        public FederationImage? Image { get; set; }
 
         /// <summary>The clusters of both regions that have answered in the last round.</summary>
         public HashSet<string> Clusters { get; set; } = [];

@@ -56,6 +56,24 @@ public sealed class GroupSettingsMirrorTests
         Assert.Equal(hasLostDisk ? 0 : 1, changes);
     }
 
+    [Fact]
+    public void A_lost_cluster_that_is_removed_between_two_rounds_deletes_no_setting_here()
+    {
+        var (ledger, machine) = (new OrdersLedger(), new RegionMachine(new("eu"), 8));
+        _ = new GroupSettingsMirror(machine);
+        var other = new RegionSettings(["us", "us-b"], [new("demo.g", "x", "a")], [], []);
+        int Changes() => RunRound(machine, ledger.Image, call =>
+            call is ReadRegionSettings { Region.Name: "us" } ? other : WithSetting(call) ?? Answer(call, new(3, 50)));
+
+        ledger.Do(new FederationCommand.AddCluster("us-b", "us", ClusterKind.ApacheKafka, "id", ["127.0.0.1:1"], null));
+        Assert.Null(ledger.Do(new FederationCommand.PlaceTenant("demo", "us-b")).Message);
+        Assert.Equal(0, Changes() + Changes());
+
+        Assert.Null(ledger.Do(new FederationCommand.RemoveCluster("us-b", AcceptsLoss: true)).Message);
+        other = new(["us"], [], [], []);
+        Assert.Equal(0, Changes() + Changes());
+    }
+
     /// <summary>Returns how often the region has changed a group's settings.</summary>
     private static int RunRound(RegionMachine machine, FederationImage image, Func<RegionCall?, object?> answer)
     {

@@ -79,6 +79,11 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
             if ((replies[i] is null || !HasOneCoordinator(r)) && IsElsewhere(response))
             {
                 Groups(r, parts[i].Request).ForEach(group => CoordinatorCalls.Forget(r, IsTransaction, GroupId(group)));
+            }
+
+            // A cluster's only broker says so too, while it creates or loads its coordinators.
+            if (IsElsewhere(response))
+            {
                 OnCoordinatorLost(response);
             }
 

@@ -10,6 +10,7 @@ namespace Tests.Simulation.Federated.Grants;
 internal sealed class ReadingTenant
 {
     public const string Name = "billing";
+    public const string Principal = "reader";
 
     private const sbyte GroupResource = 32;
 
@@ -47,7 +48,7 @@ internal sealed class ReadingTenant
     {
         var cluster = _world.Plan.SharedRegion is not { } region || _world.Random.Chance(0.75) ? _world.Plan.Clusters[^1].Name : region;
         await _fed.CreateTenantAsync(Name, cluster);
-        _world.ReaderAccess = await _fed.CreateCredentialAsync("reader", Name);
+        _world.ReaderAccess = await _fed.CreateCredentialAsync(Principal, Name);
         await AttachAllAsync();
         var request = new IncrementalAlterConfigsRequest();
         request.Resources.Add(new() { ResourceType = GroupResource, ResourceName = QueueWorker.Group });

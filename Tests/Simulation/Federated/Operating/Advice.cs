@@ -16,6 +16,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
     private static readonly string[] Decisions =
     [
         "fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck", "mirror-removal-waiting", "drill-stuck",
+        "shared-copy-paused",
     ];
 
     /// <summary>Returns when only forks and loss reports are left.</summary>

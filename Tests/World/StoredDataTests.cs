@@ -28,7 +28,7 @@ public sealed class StoredDataTests
     private static readonly string[] Between =
     [
         "format-2", "format-2-brokers", "format-3", "format-4", "format-5", "format-6", "format-7", "format-8", "format-11-clusters",
-        "format-12-clusters", "format-13-clusters",
+        "format-12-clusters", "format-13-clusters", "format-14-clusters",
     ];
 
     public static IEnumerable<TheoryDataRow<string>> Formats =>
@@ -102,7 +102,7 @@ public sealed class StoredDataTests
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
     [Theory(Explicit = true)]
-    [InlineData("format-14-clusters", "clusters 2")]
+    [InlineData("format-15-clusters", "clusters 2")]
     public async Task A_federation_is_stored(string format, string size)
     {
         await using var federation = NewFederation(size, "--set", "log.cleaner.backoff.ms=100");

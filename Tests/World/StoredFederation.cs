@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -13,6 +14,8 @@ namespace Tests.World;
 /// <summary>Writes every kind of record that a federation of the regions eu and us stores, for an archive in `Tests/World/Stored`.</summary>
 internal sealed class StoredFederation(FederationProcess federation)
 {
+    private const string Keys = "/registry/dek-registry/v1/keks";
+
     private const int PerCodec = 40;
 
     /// <summary>Fills a new federation that is running. Returns what its description must include in addition to topics and schemas.</summary>
@@ -62,10 +65,11 @@ internal sealed class StoredFederation(FederationProcess federation)
         Write(Client("eu"), "payments");
         await Wait.UntilAsync(
             async () => (await FedAsync("topic describe payments")).Contains("ready", StringComparison.Ordinal), () => federation.Output);
+        await ShareAsync();
         string[] paths =
         [
             "/v1/topics", "/v1/tenants", "/v1/tenant-moves", "/v1/mirrors/limits", "/v1/clients/rules", "/v1/drills",
-            "/v1/tenants/demo/policies",
+            "/v1/tenants/demo/policies", "/v1/grants?tenant=shop", $"{Keys}/cards", $"{Keys}/cards/deks/orders-value",
         ];
         return new([], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
     }
@@ -80,6 +84,19 @@ internal sealed class StoredFederation(FederationProcess federation)
         var before = await File.ReadAllBytesAsync(segment);
         Write(Client("eu"), "journaled");
         return () => File.WriteAllBytes(segment, before);
+    }
+
+    /// <summary>A topic that a tenant on other clusters reads, an offer, a policy, and a wrapped key.</summary>
+    private async Task ShareAsync()
+    {
+        await FedAsync("topic grant orders --to acme");
+        await FedAsync("topic attach demo/orders --tenant acme --as input");
+        await FedAsync("topic grant orders --to shop");
+        await FedAsync("policy set demo/payments sharing=off");
+        using var http = new HttpClient { BaseAddress = new(federation.Url("eu")) };
+        using var kek = await http.PostAsJsonAsync(Keys, new { name = "cards", kmsType = "local-kms", kmsKeyId = "id" });
+        using var dek = await http.PostAsJsonAsync($"{Keys}/cards/deks/orders-value", new { encryptedKeyMaterial = "d3JhcHBlZA==" });
+        Assert.True(kek.IsSuccessStatusCode && dek.IsSuccessStatusCode, await dek.Content.ReadAsStringAsync());
     }
 
     /// <summary>A tiered topic with so many segments that its manifest has a page.</summary>

@@ -30,7 +30,7 @@ internal static class KafkaScript
             RedirectStandardError = true,
         };
         start.Environment["KAFKA_HEAP_OPTS"] = "-Xmx512m -Xms128m";
-        start.Environment["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC";
+        start.Environment.TryAdd("KAFKA_OPTS", "-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC");
         using var limit = new CancellationTokenSource(Limit);
         using var script = Process.Start(start)!;
         try

@@ -134,7 +134,8 @@ public static class ForkRules
     /// <summary>What an operator does with a fork of a schema registry's log.</summary>
     internal static string HowToRestoreSchemas(FederatedTopic topic, TopicFork fork) =>
         $"Read {PlaceOf(fork)} with a consumer in {fork.Region}. Register each schema in it with its `id` under a new subject whose mode is IMPORT, so that records with this id "
-        + $"can be read. Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
+        + "can be read. Encryption keys that were refused need nothing. "
+        + $"Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
 
     /// <summary>What an operator does with a fork of a compacted topic.</summary>
     internal static string HowToRestoreKeys(FederatedTopic topic, TopicFork fork) =>

@@ -108,6 +108,11 @@ internal static class AttachedAnswers
             metadata.Topics.FindAll(topic => topic.ErrorCode == Unknown && IsPaused(topic.Name ?? ""))
                 .ForEach(static topic => topic.ErrorCode = (short)ErrorCode.LeaderNotAvailable);
         }
+        else if (answer is ListOffsetsResponse list)
+        {
+            list.Topics.Where(topic => IsPaused(topic.Name)).SelectMany(static topic => topic.Partitions).ToList()
+                .ForEach(static partition => (partition.ErrorCode, partition.Offset) = ((short)ErrorCode.LeaderNotAvailable, -1));
+        }
         else if (answer is OffsetFetchResponse offsets)
         {
             foreach (var topic in offsets.Topics.Where(topic => IsPaused(topic.Name)))

@@ -269,6 +269,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         _notes.AddRange(new[] { Guarantee.EqualBytes, Guarantee.ProducerSequences }.Select(abilities.WhyNot).OfType<string>());
         Note(target == ClusterKind.ApacheKafka,
             "Apache Kafka gives new copies new ids, and consumers no longer notice by leader epochs that a log was truncated");
+        Note(target == ClusterKind.ApacheKafka,
+            $"consumers with group.protocol=consumer, and share groups, stop unless {to} has their protocol enabled. This is not checked");
         Note(source == ClusterKind.ApacheKafka, $"Apache Kafka cannot refuse clients that bypass the gateways. If they write to {From} after the switch, `fed status` reports it");
         Note(ids > 0, "a transactional producer may have to abort its first transaction after the switch, and then continues");
         var shared = machine.Image.TopicsReadBy(tenant.Name, Region).Where(topic => machine.Image.IdOn(topic, Region, to) is null).ToList();

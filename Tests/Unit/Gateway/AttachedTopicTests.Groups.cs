@@ -46,6 +46,10 @@ public sealed partial class AttachedTopicTests
         var request = new OffsetFetchRequest { GroupId = Group, Topics = [new() { Name = Alias, PartitionIndexes = [0] }] };
         var topic = Assert.Single((await Reader.CallAsync<OffsetFetchResponse>(7, request)).Topics);
         Assert.Equal((Alias, ErrorCode.UnstableOffsetCommit), (topic.Name, (ErrorCode)topic.Partitions[0].ErrorCode));
+
+        var start = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Alias, Partitions = [new() { Timestamp = -2 }] }] };
+        var listed = await Reader.CallAsync<ListOffsetsResponse>(7, start);
+        Assert.Equal(ErrorCode.LeaderNotAvailable, (ErrorCode)listed.Topics[0].Partitions[0].ErrorCode);
     }
 
     [Fact]

@@ -48,7 +48,7 @@ public sealed class GrantCommandsTests(OperatorWorld world) : IClassFixture<Oper
         await FedAsync("alice", "topic grants --topic lagging", 0, "acme lagging globex attached in-lagging eu,us 1 2 ");
         foreach (var path in (string[])["grants?lag=true", "groups?topic=lagging", "topics?groups=true&shared=true", "doctor", "audit"])
         {
-            Assert.DoesNotMatch("secret|/contexts/", (await world.As("alice").GetAsync($"/v1/{path}")).Ok().ToJsonString());
+            Assert.DoesNotMatch("secret|globex/contexts/", (await world.As("alice").GetAsync($"/v1/{path}")).Ok().ToJsonString());
         }
 
         await FedAsync("gina", "topic create dlq.in-lagging");

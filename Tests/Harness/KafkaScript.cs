@@ -12,7 +12,7 @@ internal static class KafkaScript
     public static Task UpAsync(string folder, int port, int brokers, IEnumerable<string> options)
     {
         // The script starts one broker after another. By default, the first one ends if it has no quorum after a minute.
-        string[] patience = ["--set", $"initial.broker.registration.timeout.ms={(int)Limit.TotalMilliseconds}"];
+        string[] patience = brokers == 1 ? [] : ["--set", $"initial.broker.registration.timeout.ms={(int)Limit.TotalMilliseconds}"];
         return RunAsync("up", folder, ["--port", $"{port}", "--brokers", $"{brokers}", .. patience, .. options], 1, brokers);
     }
 

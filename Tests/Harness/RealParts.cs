@@ -52,6 +52,14 @@ internal static class RealParts
         return cluster!;
     }
 
+    /// <summary>The Python that .ci/prepare installs, with a newer client of Confluent than Debian has.</summary>
+    public static string ConfluentPython()
+    {
+        const string Path = "/var/tmp/federation-confluent-python-2.14.0/bin/python";
+        Need(File.Exists(Path), "confluent-kafka 2.14 (see .ci/prepare)");
+        return Path;
+    }
+
     /// <summary>A Python with the modules, separated by commas: Debian's, then whatever is on PATH. FEDERATION_PYTHON names another.</summary>
     public static string PythonWith(string modules)
     {

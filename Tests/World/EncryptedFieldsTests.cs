@@ -9,7 +9,6 @@ namespace Tests.World;
 /// <summary>Confluent's serializers for JavaScript and Python encrypt a field. Each has a topic with its name, and reads both.</summary>
 public sealed class EncryptedFieldsTests : IAsyncDisposable
 {
-    private const string Python = "/var/tmp/federation-confluent-python-2.14.0/bin/python";
     private const string Secret = "the owner's secret";
     private const string Schema = """{"type":"record","name":"P","fields":[{"name":"card","type":"string","confluent:tags":["PII"]}]}""";
 
@@ -22,7 +21,7 @@ public sealed class EncryptedFieldsTests : IAsyncDisposable
     [Fact]
     public async Task Fields_stay_readable_after_the_loss_of_a_region_and_a_rotation()
     {
-        RealParts.Need(File.Exists(Python), "confluent-kafka 2.14 (see .ci/prepare)");
+        RealParts.ConfluentPython();
         RealParts.Need(Directory.Exists(Path.Combine(ScriptClient.Folder, "node_modules")), "npm ci in Tests/World/clients");
         await _regions.StartAsync();
         _owner = await _regions.NewTenantAsync();
@@ -69,7 +68,7 @@ public sealed class EncryptedFieldsTests : IAsyncDisposable
 
     private static async Task<string[]> RunAsync(string client, params string[] arguments)
     {
-        var (program, script) = client == "node" ? (RealParts.Program("node"), "fields.mjs") : (Python, "fields.py");
+        var (program, script) = client == "node" ? (RealParts.Program("node"), "fields.mjs") : (RealParts.ConfluentPython(), "fields.py");
         var output = await Run.AsyncOk(program, [Path.Combine(ScriptClient.Folder, "encryption", script), .. arguments]);
         return output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }

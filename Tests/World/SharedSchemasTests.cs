@@ -13,7 +13,6 @@ namespace Tests.World;
 /// <summary>Two tenants have different schemas with id 1. Either decodes the other's records without an error, to wrong values.</summary>
 public sealed class SharedSchemasTests : IAsyncDisposable
 {
-    private const string Python = "/var/tmp/federation-confluent-python-2.14.0/bin/python";
     private const string Order = """{"pieces":3}""";
     private const string Bill = """{"cents":990}""";
 
@@ -22,7 +21,7 @@ public sealed class SharedSchemasTests : IAsyncDisposable
     [Fact]
     public async Task One_process_reads_an_own_and_a_shared_topic_correctly()
     {
-        RealParts.Need(File.Exists(Python), "confluent-kafka 2.14 (see .ci/prepare)");
+        var python = RealParts.ConfluentPython();
         await _regions.StartAsync();
         var (owner, reader) = (await _regions.NewTenantAsync(), await _regions.NewTenantAsync());
         var (user, password, url) = (reader.Credential.Username, reader.Credential.Password, _regions.Url("eu"));
@@ -40,7 +39,7 @@ public sealed class SharedSchemasTests : IAsyncDisposable
 
         // Python's client names the subject, so the usual address is right too.
         string[] client = [Path.Combine(ScriptClient.Folder, "registry", "shared_topic.py"), _regions["eu"].TenantBootstrap];
-        var lines = await Run.AsyncOk(Python, [.. client, user, password, $"input={shared}", $"bills={own}", $"input={own}"]);
+        var lines = await Run.AsyncOk(python, [.. client, user, password, $"input={shared}", $"bills={own}", $"input={own}"]);
         Assert.Equal($"{Order}\n{Bill}\n{Order}\n", lines);
 
         using var http = new HttpClient();

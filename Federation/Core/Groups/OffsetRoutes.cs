@@ -14,7 +14,7 @@ internal static class OffsetRoutes
 {
     private const char Separator = '/';
 
-    /// <summary>Whether a key stands for the groups of a reader.</summary>
+    /// <summary>Whether a key names the offsets of a reader's groups.</summary>
     public static bool IsOfReader(string key) => key.Contains(Separator, StringComparison.Ordinal);
 
     /// <summary>Null for the commit of a tenant that no longer reads the topic.</summary>

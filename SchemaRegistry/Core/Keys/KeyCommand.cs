@@ -15,10 +15,10 @@ internal sealed record ConfirmKey(KeyId Id, string Fingerprint) : KeyCommand;
 /// <summary>Changes the description or the properties of a KEK, or the wrapping of a DEK.</summary>
 internal sealed record UpdateKey(KeyId Id, Func<EncryptionKey, EncryptionKey> Change) : KeyCommand;
 
-/// <param name="Id">The version 0 stands for all versions of a DEK.</param>
+/// <param name="Id">With version 0, the command applies to all versions of a DEK.</param>
 internal sealed record DeleteKeys(KeyId Id, bool IsPermanent) : KeyCommand;
 
-/// <param name="Id">The version 0 stands for all versions of a DEK.</param>
+/// <param name="Id">With version 0, the command applies to all versions of a DEK.</param>
 internal sealed record UndeleteKeys(KeyId Id) : KeyCommand;
 
 /// <summary>The key that an id has after a command.</summary>

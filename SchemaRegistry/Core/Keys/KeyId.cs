@@ -24,7 +24,7 @@ internal readonly record struct KeyId(string Kek, string Subject = "", string Al
 
     public bool IsKek => Algorithm.Length == 0;
 
-    /// <summary>Stands for this id outside the tenant's regions.</summary>
+    /// <summary>The control ledger stores this hash instead of the id, because it is also outside the tenant's regions.</summary>
     public string Digest => DigestOf(FormattableString.Invariant($"{Kek}\n{Subject}\n{Algorithm}\n{Version}"));
 
     /// <summary>The id of a DEK, with defaults for null. Throws <see cref="RegistryException"/> 42271.</summary>

@@ -215,6 +215,9 @@ public sealed partial class SingleSignOnTests : IAsyncDisposable
         await admin.FollowAsync("End");
         await admin.PressAsync("End sign-in");
         await admin.SeeAsync("Ended 1 sign-in");
+
+        // Her open page leaves by itself at its next refresh, which would interrupt another navigation.
+        await alice.SeeAsync("This sign-in was ended");
         foreach (var region in Regions)
         {
             await alice.GoAsync($"{_federation.Regions.Url(region)}/console/tenants");

@@ -54,6 +54,13 @@ public sealed partial class MirrorMachine
             return;
         }
 
+        // An old disk may have brought a deleted topic back. Only a ledger from a backup can be the one that is wrong.
+        if (topic.Target is { HomeId: { } known, ReservedEpoch: 0 } && described.TopicId != known)
+        {
+            FailTopic(topic, ErrorCode.InconsistentTopicId, $"{source} has another {topic.Name} than the control ledger", now, outbox);
+            return;
+        }
+
         if (topic.TopicId != described.TopicId)
         {
             // Another topic with the same name. If the log start of the earlier one still counted, the mirror would remove its new records.

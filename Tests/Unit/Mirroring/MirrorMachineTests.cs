@@ -1,3 +1,4 @@
+using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Protocol.Wire;
 
@@ -236,6 +237,18 @@ public class MirrorMachineTests
         Assert.Equal((MirrorState.Failed, MirrorFault.NameTaken), (_mirror.Status().State, _mirror.Status().Fault));
         Assert.Contains("left unchanged", _mirror.Status().Error, StringComparison.Ordinal);
         Assert.DoesNotContain(_mirror.Effects, e => e is MirrorEffect.Append or MirrorEffect.SendResume);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Another_topic_than_the_ledgers_is_copied_only_if_the_ledger_is_from_a_backup(bool isRestored)
+    {
+        var topic = _mirror.Declare().Image.Topics["demo.orders"] with { HomeId = Guid.NewGuid(), ReservedEpoch = isRestored ? 20 : 0 };
+        _mirror.Step(new MirrorInput.ImageChanged(_mirror.Image.WithTopic(topic)));
+        _mirror.Step(new MirrorInput.StreamOpened(_mirror.Stream)).Describe();
+        Assert.Equal(isRestored, _mirror.Effects.Exists(static effect => effect is MirrorEffect.OpenCopy));
+        Assert.Equal(isRestored ? null : "eu has another demo.orders than the control ledger", _mirror.Status().Error);
     }
 
     [Fact]

@@ -19,6 +19,8 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         "shared-copy-paused",
     ];
 
+    private readonly HashSet<string> _savedForks = [];
+
     /// <summary>Returns when only forks and loss reports are left.</summary>
     public Task RepairAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: false));
 
@@ -136,6 +138,11 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return await removals.FreeNameAsync(finding.Region!);
         }
 
+        if (finding.Remedy.Contains($"create an empty topic demo.{Plan.DeletedTopic} ", StringComparison.Ordinal))
+        {
+            return await removals.BeginAgainAsync(finding.Region!);
+        }
+
         // The source has come back with an old disk, which no waiting repairs.
         if (finding.Code == "tenant-move-stuck" && finding.Evidence.Contains(" is not copied: ", StringComparison.Ordinal)
             && finding.Evidence.Contains("the mirror has ", StringComparison.OrdinalIgnoreCase))
@@ -194,6 +201,13 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
 
     private async Task<bool> SaveForkAsync(string region, string name)
     {
+        // The finding stays until the region lists its clusters' topics again.
+        var folders = world.Machines.Where(machine => machine.Region == region && machine.Cluster is not null).SelectMany(Disks.FoldersOf);
+        if (!_savedForks.Add(name) && !folders.Any(folder => Path.GetFileName(folder) == $"demo.{name}-0"))
+        {
+            return false;
+        }
+
         world.Story.Tell($"the operator saves and deletes {name}");
         var isOfClients = world.Plan.Topics.Exists(topic => name.StartsWith($"{topic}.", StringComparison.Ordinal));
         var records = isOfClients ? await world.ReadAsync(region, name, isCommitted: false) : [];

@@ -129,6 +129,30 @@ internal sealed class Removals(World world, Fed fed)
                 || (!last.ContainsKey(Topic.ClusterName) && await fed.RunAsync($"topic delete {Topic} --yes", region) == 0);
     }
 
+    /// <summary>Adopts an empty topic if no broker has the ledger's: its home has lost it before a mirror had it.</summary>
+    public async Task<bool> BeginAgainAsync(string home)
+    {
+        var folders = world.Plan.Regions.SelectMany(region => world.BrokersOf(world.ClusterIn(region).Name)).SelectMany(Disks.FoldersOf);
+        if (world.Find(Topic) is not { } lost || folders.Any(folder => Path.GetFileName(folder) == $"{Topic.ClusterName}-0"))
+        {
+            return false;
+        }
+
+        world.Story.Tell($"the operator creates an empty {Topic.ClusterName} in {home}");
+        var broker = world.BrokersOf(world.ClusterIn(home).Name)[0];
+        using var client = new KafkaClient(world, home) { Server = (broker, MachineConfig.BrokerPort) };
+        var request = new CreateTopicsRequest { TimeoutMs = 5_000 };
+        request.Topics.Add(new() { Name = Topic.ClusterName, NumPartitions = lost.Partitions, ReplicationFactor = -1 });
+        foreach (var (name, value) in lost.Defaults?.SetItems(lost.Configs) ?? lost.Configs)
+        {
+            request.Topics[0].Configs.Add(new() { Name = name, Value = value });
+        }
+
+        await client.CallAsync(request, 7, static (CreateTopicsResponse answer) => answer.Topics[0].ErrorCode);
+        await fed.UntilDoneAsync($"topic create {Topic} {SetUp.PlacementOf(world.Plan, home)} --adopt");
+        return true;
+    }
+
     /// <summary>Saves the records of a topic that has the name in a region, and deletes it there.</summary>
     public Task<bool> FreeNameAsync(string region)
     {

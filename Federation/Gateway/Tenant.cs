@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
@@ -20,6 +21,7 @@ internal sealed class Tenant(
 {
     private ImmutableDictionary<RegionId, Tenant> _elsewhere = ImmutableDictionary<RegionId, Tenant>.Empty;
     private volatile Gateways? _gateways;
+    private volatile FailoverEpochs? _failoverEpochs;
 
     public TenantView View => view;
 
@@ -116,6 +118,11 @@ internal sealed class Tenant(
     public string? NameOf(Guid id) =>
         Attachments.Granted is { IsEmpty: false } granted && granted.ByAliasId(topicIds.ToCluster(id)) is { } shared
             ? shared.Alias : topicIds.NameOf(id);
+
+    /// <summary>They are computed once for each image of the ledger.</summary>
+    public FailoverEpochs FailoverEpochsIn(FederationImage image) => _failoverEpochs is { } known && ReferenceEquals(known.Image, image)
+        ? known
+        : _failoverEpochs = new(image, Names.Tenant.Name, view.Region);
 
     /// <summary>Whether a topic of the cluster belongs to the tenant and is federated.</summary>
     public bool IsFederated(string clusterName) => view.Names.Owns(clusterName) && isFederated(clusterName);

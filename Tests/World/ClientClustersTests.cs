@@ -17,6 +17,18 @@ public sealed class ClientClustersTests(ITestOutputHelper output)
     }
 
     [Fact(Explicit = true)]
+    public async Task Applications_that_have_failed_over_to_Apache_Kafka_keep_their_positions_when_it_restarts()
+    {
+        var libraries = FollowingLibrary.All();
+        await using var kafka = new KafkaBroker();
+        await kafka.StartAsync();
+        await using var federation = new TestFederation(
+            RegionPlan.On("us", kafka.Bootstrap), RegionPlan.Single("ap"), new("eu", $"gateway {RegionPlan.Services}", "broker"));
+        await federation.StartAsync();
+        await new SwitchScenario(federation, output).LoseClusterAsync(libraries, kafka);
+    }
+
+    [Fact(Explicit = true)]
     public async Task Applications_follow_a_switch_to_Apache_Kafka_and_come_back()
     {
         var libraries = FollowingLibrary.All();

@@ -30,7 +30,9 @@ internal static class ClientEpochs
         FederationImage image, string tenant, (string From, string To) way, IReadOnlyDictionary<string, int>? lowest)
     {
         // A lost region cannot be asked. But its epochs are within the range of the present home, or of one that takes over just now.
-        long Gap(FederatedTopic topic) => HomeEpochs.FirstLeaderEpochOf(topic.IsOnKafka(new(way.From)) ? 1 : topic.NextFencingEpoch + 1)
+        // Those of Apache Kafka are lower, but after a loss the new region needs that room for FailoverEpochs.
+        bool IsLow(FederatedTopic topic) => lowest is not null && topic.IsOnKafka(new(way.From));
+        long Gap(FederatedTopic topic) => HomeEpochs.FirstLeaderEpochOf(IsLow(topic) ? 1 : topic.NextFencingEpoch + 1)
             - (long)Math.Max(0, lowest?.GetValueOrDefault(topic.ClusterName) ?? 0);
         long OfMoves(string region) => image.MovesOf(new(region), tenant)?.Arrival.EpochShift ?? 0;
 
@@ -91,6 +93,7 @@ internal static class ClientEpochs
         ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }
         && image.OwnAndSharedTopics(tenant.Name).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home));
 
-    private static bool HasForeignEpochs(FederatedTopic topic) =>
+    /// <summary>Whether the same record may have another epoch in each region.</summary>
+    public static bool HasForeignEpochs(FederatedTopic topic) =>
         topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home);
 }

@@ -1,3 +1,4 @@
+using Federation.Core.Clients;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -34,6 +35,7 @@ public static class MovedEpochs
     private static void Lower(Arrival arrival, IWireMessage request)
     {
         int Own(int epoch) => epoch is < 0 or int.MaxValue ? -1 : Math.Max(0, epoch - arrival.EpochShift);
+        int Stored(int epoch) => arrival.IsOnKafka || FailoverEpochs.Includes(epoch) ? -1 : epoch;
 
         switch (request)
         {
@@ -52,11 +54,11 @@ public static class MovedEpochs
                 break;
 
             // A consumer that later connects to Apache Kafka itself would wait for a leader with such an epoch.
-            case OffsetCommitRequest commit when arrival.IsOnKafka:
-                commit.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.CommittedLeaderEpoch = -1));
+            case OffsetCommitRequest commit:
+                commit.Topics.ForEach(topic => topic.Partitions.ForEach(p => p.CommittedLeaderEpoch = Stored(p.CommittedLeaderEpoch)));
                 break;
-            case TxnOffsetCommitRequest commit when arrival.IsOnKafka:
-                commit.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.CommittedLeaderEpoch = -1));
+            case TxnOffsetCommitRequest commit:
+                commit.Topics.ForEach(topic => topic.Partitions.ForEach(p => p.CommittedLeaderEpoch = Stored(p.CommittedLeaderEpoch)));
                 break;
         }
     }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Federation.Core.Fetching;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
@@ -14,8 +15,8 @@ using TopicAnswer = Protocol.Wire.Messages.FetchResponse.FetchableTopicResponse;
 namespace Federation.Gateway.Apis;
 
 /// <summary>
-/// Fetch: record batches are forwarded unchanged, as slices of the brokers' frames. With one broker, a request without a fetch session is forwarded whole.
-/// <see cref="FetchGather"/> serves all others, so a client's session id never reaches a broker.
+/// Fetch: record batches are forwarded as slices of the brokers' frames. With one broker, a request without a fetch session is forwarded
+/// whole. <see cref="FetchGather"/> serves all others, so a client's session id never reaches a broker.
 /// </summary>
 internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, Topic.FetchPartition, TopicAnswer>
 {
@@ -112,11 +113,13 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
     protected override void Clean(GatewayRequest r, FetchResponse response)
     {
+        var epochs = r.Connection.Route.Place?.Routing.IsRecent == true ? r.Tenant.FailoverEpochsIn(r.Connection.Image!) : null;
         foreach (var topic in response.Responses)
         {
             foreach (var partition in topic.Partitions)
             {
                 r.Connection.Traffic.CountRead(r.Tenant.Names.Tenant.Name, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);
+                epochs?.Apply(TopicOf(topic), r.Arrival.EpochShift, MemoryMarshal.AsMemory(partition.Records.Memory).Span);
             }
         }
     }

@@ -46,20 +46,23 @@ internal sealed class OffsetForLeaderEpochApi
             return;
         }
 
-        var image = r.Connection.Image!;
+        var (image, region) = (r.Connection.Image!, r.Tenant.View.Region);
+        var asked = ((OffsetForLeaderEpochRequest)r.Message!).Topics
+            .SelectMany(static topic => topic.Partitions, static (topic, p) => (topic.Topic, p.Partition, (int?)p.LeaderEpoch)).ToHashSet();
         foreach (var topic in response.Topics)
         {
             var known = image.Topics.TryGetValue(topic.Topic, out var found) ? image.AsReadBy(found, r.Tenant.Names.Tenant.Name) : null;
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
-                var foreignEnd = ClientEpochs.HasEndedAsPlanned(place.Routing, known, r.Tenant.View.Region, partition.LeaderEpoch)
+                var hasContinued = asked.Contains((topic.Topic, partition.Partition, FailoverEpochs.Of(known, region)));
+                var foreignEnd = hasContinued || ClientEpochs.HasEndedAsPlanned(place.Routing, known, region, partition.LeaderEpoch)
                     ? long.MaxValue
                     : ClientEpochs.EndOfForeignEpoch(place.Routing, known, partition.Partition, partition.LeaderEpoch);
                 if (foreignEnd is { } end)
                 {
                     (partition.LeaderEpoch, partition.EndOffset) = (Math.Max(0, partition.LeaderEpoch), end);
                 }
-                else if (partition.EndOffset < 0 && ClientEpochs.MayLackEpoch(place.Routing, known, r.Tenant.View.Region))
+                else if (partition.EndOffset < 0 && ClientEpochs.MayLackEpoch(place.Routing, known, region))
                 {
                     partition.ErrorCode = (short)ErrorCode.OffsetNotAvailable;
                 }

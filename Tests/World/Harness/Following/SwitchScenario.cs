@@ -21,15 +21,13 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
         await applications.CheckAsync();
     }
 
-    public async Task LoseClusterAsync(FollowingLibrary[] libraries)
+    /// <param name="restarted">The broker of us, if it is to restart after the applications have arrived.</param>
+    public async Task LoseClusterAsync(FollowingLibrary[] libraries, KafkaBroker? restarted = null)
     {
         await using var applications = await NewApplicationsAsync();
         await ApplyAsync(applications, libraries, "rpo.max: 0");
         await FedAsync("clients", "follow", "on");
         await applications.StartAsync(libraries, static name => [name]);
-        Dictionary<string, GroupPosition[]>? commits = null;
-        await Wait.UntilAsync(
-            async () => (commits = applications.CommitsIn("us", await GroupsAsync())) is not null, () => federation.Output);
         await applications.ThroughAsync(
             "lost cluster",
             async () =>
@@ -37,9 +35,29 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
                 await federation["eu"].With("broker").Single().KillAsync();
                 output.WriteLine(await federation.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss"));
             },
-            commits);
+            await CommitsAsync(applications));
         applications.ExpectMembersIn("us", await GroupsAsync());
+        if (restarted is not null)
+        {
+            await applications.ThroughAsync(
+                "new leader epoch",
+                async () =>
+                {
+                    await restarted.KillAsync();
+                    await restarted.StartAsync();
+                },
+                await CommitsAsync(applications));
+        }
+
         await applications.CheckAsync();
+    }
+
+    private async Task<Dictionary<string, GroupPosition[]>?> CommitsAsync(FollowingApplications applications)
+    {
+        Dictionary<string, GroupPosition[]>? commits = null;
+        await Wait.UntilAsync(
+            async () => (commits = applications.CommitsIn("us", await GroupsAsync())) is not null, () => federation.Output);
+        return commits;
     }
 
     private async Task<FollowingApplications> NewApplicationsAsync()

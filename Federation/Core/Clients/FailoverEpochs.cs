@@ -1,0 +1,62 @@
+using Federation.Core.Groups;
+using Federation.Core.Homes;
+using Kernel.Ids;
+using Protocol.Wire.Records;
+
+namespace Federation.Core.Clients;
+
+/// <summary>
+/// Tells the consumers that have read a topic on Apache Kafka since its failover from those that still arrive. Kafka's leader epochs from
+/// before and after a failover are alike, and a consumer names only the epoch of its last batch. So while clients arrive, gateways give
+/// batches an epoch that names the failover. Pure and immutable.
+/// </summary>
+internal sealed class FailoverEpochs
+{
+    private const int EpochsPerHome = 1 << 16;
+
+    /// <summary>No home has so many elections that it uses the middle of its range.</summary>
+    private const int Middle = EpochsPerHome / 2;
+
+    private readonly Dictionary<string, int> _byName = [];
+    private readonly Dictionary<Guid, int> _byId = [];
+
+    public FailoverEpochs(FederationImage image, string tenant, RegionId region)
+    {
+        Image = image;
+        foreach (var topic in image.OwnAndSharedTopics(tenant).Where(ClientEpochs.HasForeignEpochs))
+        {
+            if (topic.KafkaReplicaIn(region) is { } replica && Of(topic, region) is { } epoch)
+            {
+                _byName[topic.ClusterName] = _byId[replica.TopicId] = epoch;
+            }
+        }
+    }
+
+    public FederationImage Image { get; }
+
+    /// <summary>Whether an epoch is from a gateway, so that no log has it.</summary>
+    public static bool Includes(int epoch) => epoch > EpochsPerHome && epoch % EpochsPerHome == Middle;
+
+    /// <summary>The epoch for a topic's last failover; null if it has had none, or the region's log may still differ.</summary>
+    public static int? Of(FederatedTopic? topic, RegionId region) =>
+        topic is { LastFailover: > 0 } && !topic.IsCutDue(region) && ClientEpochs.HasForeignEpochs(topic)
+        && HomeEpochs.FirstLeaderEpochOf(topic.LastFailover) + Middle is var epoch
+        && epoch < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover + 1) ? epoch : null;
+
+    /// <summary>Changes the epochs of fetched batches. Checksums do not cover them.</summary>
+    /// <param name="topic">The cluster's name, or its id.</param>
+    /// <param name="shift">What the client's metadata adds to epochs. The Java client would wait for a leader with a higher one.</param>
+    public void Apply((string Name, Guid Id) topic, int shift, Span<byte> batches)
+    {
+        var isKnown = topic.Id == Guid.Empty ? _byName.TryGetValue(topic.Name, out var epoch) : _byId.TryGetValue(topic.Id, out epoch);
+        var walk = new RecordBatchReader(batches);
+        while (isKnown && epoch <= shift && walk.MoveNext())
+        {
+            // Older formats have their checksum in that place.
+            if (walk.Header.Magic == RecordBatchHeader.CurrentMagic)
+            {
+                RecordBatch.PatchOffsets(batches[walk.PositionBytes..], walk.Header.BaseOffset, epoch);
+            }
+        }
+    }
+}

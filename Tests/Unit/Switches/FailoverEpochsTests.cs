@@ -1,0 +1,83 @@
+using Federation.Core.Clients;
+using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
+using Kernel.Ids;
+using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+using Tests.Unit.Homes;
+using static Tests.Unit.Homes.OrdersLedger;
+
+namespace Tests.Unit.Switches;
+
+/// <summary>The topic orders fails over from eu to us. Both regions run Apache Kafka.</summary>
+public sealed class FailoverEpochsTests
+{
+    private const int BatchBytes = RecordBatchHeader.SizeBytes;
+
+    private static readonly Guid IdInUs = new("00000000-0000-0000-0000-0000000000aa");
+
+    private readonly OrdersLedger _ledger = new();
+    private readonly int _shift;
+
+    public FailoverEpochsTests()
+    {
+        _shift = (int)ClientEpochs.Needed(Image, "demo", ("eu", "us"), lowest: null).Shift;
+        _ledger.FailOver(Us, [5, 7]);
+    }
+
+    private FederatedTopic Orders =>
+        _ledger.Orders with { KafkaReplicas = [new(Eu, OrdersId, IsFilling: false), new(Us, IdInUs, IsFilling: false)] };
+
+    private FederationImage Image => _ledger.Image with { Topics = _ledger.Image.Topics.SetItem(Orders.ClusterName, Orders) };
+
+    private int Epoch => FailoverEpochs.Of(Orders, Us)!.Value;
+
+    [Fact]
+    public void Batches_name_the_failover_whether_a_fetch_has_names_or_ids()
+    {
+        Assert.Equal([Epoch, Epoch], Fetch(Us, ("demo.orders", Guid.Empty), _shift));
+        Assert.Equal([Epoch, Epoch], Fetch(Us, ("", IdInUs), _shift));
+        Assert.Equal([0, 0], Fetch(Us, ("demo.other", Guid.Empty), _shift));
+    }
+
+    [Fact]
+    public void No_batch_has_a_higher_epoch_than_its_leader() => Assert.Equal([0, 0], Fetch(Us, ("", IdInUs), Epoch - 1));
+
+    [Fact]
+    public void A_reader_of_the_former_home_still_has_to_go_back() => Assert.Equal([0, 0], Fetch(Eu, ("", OrdersId), _shift));
+
+    [Fact]
+    public void Messages_of_older_formats_keep_their_checksums() => Assert.Equal([0, 0], Fetch(Us, ("", IdInUs), _shift, magic: 1));
+
+    [Fact]
+    public void The_next_failover_sends_the_consumer_back()
+    {
+        var (read, routing) = (Epoch, ClientRouting.None with { IsRecent = true, IsAfterLoss = true });
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Ap, Orders.FencingEpoch));
+        _ledger.FailOver(Ap, [5, 7]);
+        Assert.NotEqual(read, FailoverEpochs.Of(Orders, Ap));
+        Assert.Equal(7, ClientEpochs.EndOfForeignEpoch(routing, Orders, partition: 1, read));
+    }
+
+    [Fact]
+    public void A_group_stores_only_the_epochs_of_brokers()
+    {
+        var own = HomeEpochs.FirstLeaderEpochOf(2);
+        var commit = new OffsetCommitRequest { Topics = [new()] };
+        commit.Topics[0].Partitions = [new() { CommittedLeaderEpoch = Epoch }, new() { CommittedLeaderEpoch = own }];
+        MovedEpochs.ToCluster(Arrival.None with { EpochShift = _shift }, commit);
+        Assert.Equal([-1, own], commit.Topics[0].Partitions.Select(static partition => partition.CommittedLeaderEpoch));
+    }
+
+    /// <summary>The epochs that a client gets for two batches, after which the answer ends within a third one.</summary>
+    private int[] Fetch(RegionId region, (string, Guid) topic, int shift, byte magic = 2)
+    {
+        var batch = new byte[BatchBytes];
+        (batch[11], batch[16]) = (BatchBytes - RecordBatchHeader.LengthOverheadBytes, magic);
+        RecordBatch.WriteCrc(batch);
+        byte[] answer = [.. batch, .. batch, .. batch[..14]];
+        new FailoverEpochs(Image, "demo", region).Apply(topic, shift, answer);
+        Assert.True(RecordBatch.HasValidCrc(answer.AsSpan(0, BatchBytes)));
+        return [.. answer.Chunk(BatchBytes).Take(2).Select(static one => new RecordBatchHeader(one).PartitionLeaderEpoch)];
+    }
+}

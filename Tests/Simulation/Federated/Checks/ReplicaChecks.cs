@@ -24,7 +24,7 @@ internal sealed class ReplicaChecks(World world)
 
         await World.EventuallyAsync("N5", async () =>
         {
-            await reader.TryStepAsync();
+            await reader.CatchUpAsync();
             var log =
                 (await world.ReadAsync(reader.Region, reader.Topic.OwnName, isCommitted: false)).FindAll(static one => one.Partition == 0);
 

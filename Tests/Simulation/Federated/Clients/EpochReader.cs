@@ -30,6 +30,16 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
     /// <summary>Rewinds after the present step, whose fetch may still be retried.</summary>
     public void RewindLater() => (_isRewindDue, _highestEpoch) = (true, -1);
 
+    /// <summary>Reads as long as it gets further. A fetch ends with its segment, and a tiered topic has dozens.</summary>
+    public async Task CatchUpAsync()
+    {
+        for (var before = -1L; _position > before;)
+        {
+            before = _position;
+            await TryStepAsync();
+        }
+    }
+
     protected override string ChooseRegion(string? present)
     {
         if (_isRewindDue)

@@ -6,34 +6,38 @@ using Protocol.Wire.Records;
 namespace Federation.Core.Homes;
 
 /// <summary>
-/// Finds the batches of a fork on Apache Kafka whose records the home has. The link has rebuilt them, so no <see cref="BatchIdentity"/>
-/// shows that. A client's write to a mirror puts them into the fork, because it shifts their offsets. Pure; not thread-safe.
+/// Finds the batches of a fork whose records the home has, where the link has rebuilt one of the two copies for Apache Kafka. No
+/// <see cref="BatchIdentity"/> shows that. A client's write to a mirror puts them into a fork, because it shifts their offsets. Pure; not
+/// thread-safe.
 /// </summary>
 internal sealed class CopiedRecords
 {
-    private readonly List<(long Offset, List<Guid> Records)> _copies = [];
+    private readonly List<Batch> _ofFork = [];
 
     // How often the home has each record of these batches, and the home's batches that wait for their markers.
-    private readonly Dictionary<Guid, int> _inHome = [];
-    private readonly Dictionary<long, List<Guid>> _uncommitted = [];
+    private readonly Dictionary<Guid, (int All, int OfLink)> _inHome = [];
+    private readonly Dictionary<long, Batch> _uncommitted = [];
     private readonly CommittedBatches _committed;
 
     public CopiedRecords() => _committed = new((offset, _) =>
     {
-        _uncommitted.Remove(offset, out var records);
-        records?.ForEach(record => _inHome[record]++);
+        _uncommitted.Remove(offset, out var batch);
+        batch?.Records.ForEach(record => Count(record, 1, batch.IsOfLink));
     });
 
+    /// <summary>Whether the home's log may have batches of the link.</summary>
+    public bool IsHomeRebuilt { get; init; }
+
     /// <summary>Whether the home's log need not be read.</summary>
-    public bool IsEmpty => _copies.Count == 0;
+    public bool IsEmpty => _ofFork.Count == 0;
 
     /// <summary>Add all batches of the fork first.</summary>
     public void AddOfFork(ReadOnlySpan<byte> batch)
     {
-        if (new RecordBatchHeader(batch) is { IsControl: false } header && GapMarkers.IsOfLink(header.ProducerId))
+        if (new RecordBatchHeader(batch) is { IsControl: false } header && (IsHomeRebuilt || GapMarkers.IsOfLink(header.ProducerId)))
         {
-            _copies.Add((header.BaseOffset, DigestsOf(batch)));
-            _copies[^1].Records.ForEach(record => _inHome[record] = 0);
+            _ofFork.Add(new(header.BaseOffset, GapMarkers.IsOfLink(header.ProducerId), DigestsOf(batch)));
+            _ofFork[^1].Records.ForEach(record => _inHome[record] = default);
         }
     }
 
@@ -42,7 +46,7 @@ internal sealed class CopiedRecords
         var header = new RecordBatchHeader(batch);
         if (!header.IsControl && DigestsOf(batch).FindAll(_inHome.ContainsKey) is { Count: > 0 } records)
         {
-            _uncommitted[header.BaseOffset] = records;
+            _uncommitted[header.BaseOffset] = new(header.BaseOffset, GapMarkers.IsOfLink(header.ProducerId), records);
         }
 
         _committed.Add(batch);
@@ -50,15 +54,16 @@ internal sealed class CopiedRecords
 
     /// <summary>
     /// Returns the fork's batches that need not be appended, because the topic already has all their records. A record that the fork has
-    /// twice must be in the topic twice.
+    /// twice must be in the topic twice. Equal records in two batches of clients are two records.
     /// </summary>
     public IEnumerable<(long Offset, int Records)> TakePresent()
     {
-        foreach (var (offset, records) in _copies)
+        foreach (var (offset, isOfLink, records) in _ofFork)
         {
-            if (records.Count > 0 && records.CountBy(static record => record).All(same => _inHome[same.Key] >= same.Value))
+            int Left(Guid record) => isOfLink ? _inHome[record].All : Math.Min(_inHome[record].All, _inHome[record].OfLink);
+            if (records.Count > 0 && records.CountBy(static record => record).All(same => Left(same.Key) >= same.Value))
             {
-                records.ForEach(record => _inHome[record]--);
+                records.ForEach(record => Count(record, -1, !isOfLink));
                 yield return (offset, records.Count);
             }
         }
@@ -76,4 +81,9 @@ internal sealed class CopiedRecords
 
         return record.IsMalformed ? [] : digests;
     }
+
+    private void Count(Guid record, int change, bool isOfLink) =>
+        _inHome[record] = (_inHome[record].All + change, _inHome[record].OfLink + (isOfLink ? change : 0));
+
+    private sealed record Batch(long Offset, bool IsOfLink, List<Guid> Records);
 }

@@ -12,7 +12,7 @@ namespace Federation.Core.LogCopies;
 /// <summary>
 /// The procedure that appends a fork's records to its topic on the home's cluster, batch by batch, with their producers' ids and sequences.
 /// It leaves out batches that the topic has already: their producers have sent them again, or an interrupted run has appended them. Create
-/// one for each attempt. Its memory depends on the number of the fork's batches, and not on the topic. Pure.
+/// one for each attempt. Its memory depends on the size of the fork, and not on the topic. Pure.
 /// <para>
 /// Of transactions, only the committed ones are appended (<see cref="CommittedBatches"/>). One that began before the fork was aborted by
 /// the new home. Its first batches are read from the topic, so that the whole transaction is appended.
@@ -42,7 +42,8 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
     public IEnumerable<RegionCall> Run(Action<ReconciledRange> result)
     {
         yield return All.One(_log.ReadAbortedAcross(range.Partition, range.From, begun => _begun = begun));
-        var (committed, copies) = (new CommittedBatches((offset, identity) => _wanted[offset] = identity), new CopiedRecords());
+        var committed = new CommittedBatches((offset, identity) => _wanted[offset] = identity);
+        var copies = new CopiedRecords { IsHomeRebuilt = topic.IsRebuilt };
         var sought = new HashSet<BatchIdentity>();
         yield return All.One(ReadOldHome(ForEach(batch =>
         {

@@ -25,6 +25,20 @@ public sealed class CopiedRecordsTests
         Assert.Equal([(11L, 2)], _records.TakePresent());
     }
 
+    [Fact]
+    public void Shifted_records_are_not_appended_again_after_that_mirror_has_become_the_home()
+    {
+        var records = new CopiedRecords { IsHomeRebuilt = true };
+        records.AddOfFork(Batch(offset: 10, Client, [1]));
+        records.AddOfFork(Batch(offset: 11, Client, [1]));
+        records.AddOfFork(Batch(offset: 12, Client, [2]));
+        records.AddOfHome(Batch(offset: 10, Client + 1, [1, 2]));
+        records.AddOfHome(Batch(offset: 12, GapMarkers.RecordsProducerId, [1]));
+
+        // The link has copied only one of them. Another client's equal records do not count.
+        Assert.Equal([(10L, 1)], records.TakePresent());
+    }
+
     private static byte[] Batch(long offset, long producerId, byte[] values, bool isTransactional = false)
     {
         var batch = new RecordBatchBuilder { BaseOffset = offset, ProducerId = producerId, IsTransactional = isTransactional };

@@ -39,6 +39,10 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
         applications.ExpectMembersIn("us", await GroupsAsync());
         if (restarted is not null)
         {
+            // A new home on Apache Kafka begins with a marker, so offsets are one above the count of records.
+            var commits = (await CommitsAsync(applications)).ToDictionary(
+                static group => group.Key,
+                static group => Array.ConvertAll(group.Value, static one => one with { Offset = one.Offset - 1 }));
             await applications.ThroughAsync(
                 "new leader epoch",
                 async () =>
@@ -46,18 +50,18 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
                     await restarted.KillAsync();
                     await restarted.StartAsync();
                 },
-                await CommitsAsync(applications));
+                commits);
         }
 
         await applications.CheckAsync();
     }
 
-    private async Task<Dictionary<string, GroupPosition[]>?> CommitsAsync(FollowingApplications applications)
+    private async Task<Dictionary<string, GroupPosition[]>> CommitsAsync(FollowingApplications applications)
     {
         Dictionary<string, GroupPosition[]>? commits = null;
         await Wait.UntilAsync(
             async () => (commits = applications.CommitsIn("us", await GroupsAsync())) is not null, () => federation.Output);
-        return commits;
+        return commits!;
     }
 
     private async Task<FollowingApplications> NewApplicationsAsync()

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.WriteGuards;
 using Kernel.Ids;
 using Kernel.Machines;
 using static Federation.Core.Homes.MoveRules;
@@ -69,7 +70,7 @@ public static class RepairRules
     /// <summary>The command that adopts a topic whose name the ledger has. It replaces the ledger's topic only if all its regions say that they lack it.</summary>
     /// <param name="answers">For each of these regions, whether its cluster has the ledger's topic; null if it does not say.</param>
     public static FederationCommand.CreateTopic Adoption(FederationCommand.CreateTopic command, FederatedTopic known, IEnumerable<bool?> answers) =>
-        answers.All(static has => has == false) ? command with { Replaces = known.HomeId } : command;
+        answers.All(static has => has == false) ? KafkaRpo.Inherit(command, known) with { Replaces = known.HomeId } : command;
 
     internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederatedTopic topic, FederationCommand.OfMove command, Now now)
     {

@@ -23,6 +23,13 @@ internal static class KafkaRpo
         ImmutableSortedDictionary<string, string> reported, FederatedTopic? topic, RegionId region) =>
         topic?.IsOnKafka(region) == true ? With(reported, topic) : reported;
 
+    /// <summary>An adopted topic on Apache Kafka cannot bring them along, so it gets those of the topic that it replaces.</summary>
+    public static FederationCommand.CreateTopic Inherit(FederationCommand.CreateTopic adoption, FederatedTopic replaced) =>
+        replaced.KafkaReplicas.Any(replica => replica.Region.Name == adoption.Home)
+        && adoption.Mirrors.Count >= RpoRules.RegionsOf(replaced.Configs)
+            ? adoption with { Configs = With(replaced.Configs.Clear(), replaced).SetItems(adoption.Configs) }
+            : adoption;
+
     /// <summary>Why Federation's brokers would refuse the values, and so a mirror could not have them; null if they are valid.</summary>
     public static string? WhyInvalid(IReadOnlyDictionary<string, string> settings)
     {

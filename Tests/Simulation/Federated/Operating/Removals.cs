@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.WriteGuards;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
@@ -143,7 +144,8 @@ internal sealed class Removals(World world, Fed fed)
         using var client = new KafkaClient(world, home) { Server = (broker, MachineConfig.BrokerPort) };
         var request = new CreateTopicsRequest { TimeoutMs = 5_000 };
         request.Topics.Add(new() { Name = Topic.ClusterName, NumPartitions = lost.Partitions, ReplicationFactor = -1 });
-        foreach (var (name, value) in lost.Defaults?.SetItems(lost.Configs) ?? lost.Configs)
+        var settings = lost.Defaults?.SetItems(lost.Configs) ?? lost.Configs;
+        foreach (var (name, value) in settings.RemoveRange(lost.IsOnKafka(lost.Home) ? KafkaRpo.Names : []))
         {
             request.Topics[0].Configs.Add(new() { Name = name, Value = value });
         }

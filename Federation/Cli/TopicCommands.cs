@@ -434,7 +434,7 @@ internal static class TopicCommands
         Print(parsed, topic, format);
         if (code == ExitCode.Partial)
         {
-            Output.Say($"fed: not yet everywhere: {topic.Reason}");
+            Output.Say($"fed: not yet everywhere: {topic.Reason ?? "a region has not confirmed the change"}");
         }
 
         return code;

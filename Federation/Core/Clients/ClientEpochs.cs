@@ -69,6 +69,20 @@ internal static class ClientEpochs
     }
 
     /// <summary>
+    /// Whether a region's cluster knows the epochs of all its consumers, because no switch has brought any from a log with other epochs.
+    /// The ledger must not answer for it then: a planned switch would hide the truncation of a failover just before it.
+    /// </summary>
+    public static bool AreAllOwn(ClientRouting routing, FederatedTopic? topic, RegionId region)
+    {
+        bool HasGotClients(RegionId one) => routing.Shifts.Any(shift => shift.Region == one.Name);
+        bool TakesPart(RegionId one) =>
+            HasGotClients(one) || routing.Routes.Principals().Any(principal => !routing.Routes.Serves(principal, one.Name));
+
+        return !routing.IsAfterLoss && topic is { LastFailover: > 0 } && !topic.IsOnKafka(region)
+            && (!HasGotClients(region) || !(topic.IsRebuilt || topic.KafkaReplicas.Any(replica => TakesPart(replica.Region))));
+    }
+
+    /// <summary>
     /// Whether a consumer keeps its position, however long ago it has arrived. Apache Kafka gives new records low epochs, which have long
     /// ended on our brokers. If only planned changes have ended them, nothing was truncated.
     /// </summary>

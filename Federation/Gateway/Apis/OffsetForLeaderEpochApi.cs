@@ -52,6 +52,11 @@ internal sealed class OffsetForLeaderEpochApi
         foreach (var topic in response.Topics)
         {
             var known = image.Topics.TryGetValue(topic.Topic, out var found) ? image.AsReadBy(found, r.Tenant.Names.Tenant.Name) : null;
+            if (ClientEpochs.AreAllOwn(place.Routing, known, region))
+            {
+                continue;
+            }
+
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
                 var hasContinued = asked.Contains((topic.Topic, partition.Partition, FailoverEpochs.Of(known, region)));

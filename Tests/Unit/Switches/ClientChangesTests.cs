@@ -191,6 +191,21 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_planned_switch_that_brings_no_other_epochs_does_not_hide_the_truncation_of_a_failover()
+    {
+        FederatedTopic OnKafka(RegionId region) =>
+            _ledger.Orders with { LastFailover = 2, KafkaReplicas = [new(region, OrdersId, IsFilling: false)] };
+
+        Ask(ToUs);
+        Assert.Equal("us", Serving);
+        Assert.True(ClientEpochs.AreAllOwn(Routing, OnKafka(Ap), Us));
+        Assert.True(ClientEpochs.AreAllOwn(Routing, OnKafka(Us), Eu));
+        Assert.False(ClientEpochs.AreAllOwn(Routing, OnKafka(Eu), Us));
+        Assert.False(ClientEpochs.AreAllOwn(Routing, OnKafka(Us), Us));
+        Assert.False(ClientEpochs.AreAllOwn(Routing, OnKafka(Ap) with { IsRebuilt = true }, Us));
+    }
+
+    [Fact]
     public void A_consumer_that_has_continued_after_a_loss_does_not_go_back_again()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));

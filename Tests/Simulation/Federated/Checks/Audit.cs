@@ -39,6 +39,9 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await advice.DecideAsync();
         applications.Followers?.RestartIfNeeded();
         await (_grants?.AttachAgainAsync() ?? Task.CompletedTask);
+
+        // The owner's old copy can be in the way of the reader's new one.
+        await (applications.Reading is { AwaitsCopy: true } ? advice.DecideAsync() : Task.CompletedTask);
         await applications.ProveAsync();
         var after = await TopicLogs.ReadAsync(world, isCommitted: true);
         records.AfterDecisions(before, after);

@@ -1,4 +1,5 @@
 using Federation.Core.Grants;
+using Federation.Core.Groups;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
@@ -41,6 +42,9 @@ internal sealed class ReadingTenant
     /// <summary>The clusters to which it can move.</summary>
     public IEnumerable<ClusterPlan> FreeClusters =>
         _world.Plan.Clusters.Where(one => one != _world.ClusterIn(one.Region, Name) && _world.BrokersOf(one.Name).Count > 0);
+
+    /// <summary>Whether one of its clusters lacks a readable copy of <see cref="Orders"/>.</summary>
+    public bool AwaitsCopy => _world.RegionsOf(Orders).Exists(region => _world.Ledger.AwaitsCopy(_world.Find(Orders)!, Name, new(region)));
 
     public bool Reads(TopicPlan topic) => _world.Ledger.Attached(Name, topic.ClusterName) is not null;
 

@@ -183,7 +183,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             "mirror-diverged" or "tenant-move-stuck" => ["moves discard "],
             "loss-open" => ["moves close "],
             "tenant-records-elsewhere" => ["tenant move demo "],
-            "old-copy-in-use" => ["tenant clean-up demo "],
+            "old-copy-in-use" or "shared-copy-paused" => ["tenant clean-up demo "],
             "process-silent" when !world.Machines.Exists(machine => machine.Name == finding.Subject.Name) => ["region forget "],
             _ => [],
         };

@@ -33,7 +33,10 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
             async () =>
             {
                 await federation["eu"].With("broker").Single().KillAsync();
-                output.WriteLine(await federation.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss"));
+
+                // The schema log of the tenant demo may have its home in eu, and no mirror on Apache Kafka.
+                string[] only = restarted is null ? [] : ["--tenant", _tenant.Name];
+                output.WriteLine(await federation.FedAsync("us", ["failover", "--region", "eu", "--to", "us", "--accept-loss", .. only]));
             },
             await CommitsAsync(applications));
         applications.ExpectMembersIn("us", await GroupsAsync());

@@ -50,12 +50,20 @@ public sealed class ImportedCommits
     /// <summary>The stored commits of a group.</summary>
     public IEnumerable<GroupCommit> Of(string group) => _stored.GetValueOrDefault(group)?.Values ?? Enumerable.Empty<GroupCommit>();
 
+    /// <summary>Whether a later commit has been noted since this one was decided.</summary>
+    internal bool IsReplaced(GroupCommit decided) => StoredFor(decided)?.Order.IsAfter(decided.Order) == true;
+
+    /// <summary>Whether a decision still holds. It does not if a client has committed, and the log has not shown that before.</summary>
+    /// <param name="offset">What the coordinator has now; -1 for no commit.</param>
+    internal bool MayStore(GroupCommit decided, long offset, string? metadata) =>
+        offset < 0 || Read(metadata ?? "").CommittedMs is not null || (StoredFor(decided)?.Offset == offset && !IsReplaced(decided));
+
     /// <summary>What to do with another region's commit.</summary>
     /// <param name="end">The end of the local replica; -1 if it is not known.</param>
     /// <returns>The commit to store now, or null; and whether to ask again later, because the replica is still shorter.</returns>
     public (GroupCommit? Store, bool IsPending) Decide(GroupCommit commit, long end)
     {
-        var stored = _stored.GetValueOrDefault(commit.Group)?.GetValueOrDefault((commit.Topic, commit.Partition));
+        var stored = StoredFor(commit);
         if (stored is null ? commit.IsStored : !commit.Order.IsAfter(stored.Order))
         {
             // The group was deleted here after a lower offset had been stored, or it has a later commit.
@@ -66,4 +74,7 @@ public sealed class ImportedCommits
         var isSame = stored is not null && (stored.CommittedMs, stored.Offset) == (lowered.CommittedMs, lowered.Offset);
         return (end < 0 || isSame ? null : lowered, end < commit.Offset);
     }
+
+    private GroupCommit? StoredFor(GroupCommit commit) =>
+        _stored.GetValueOrDefault(commit.Group)?.GetValueOrDefault((commit.Topic, commit.Partition));
 }

@@ -22,6 +22,9 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     // Later versions have topic ids instead of names.
     private const short CommitVersion = 9;
 
+    // Later versions have a list of groups.
+    private const short FetchVersion = 7;
+
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
     private readonly MirrorOptions _options;
@@ -192,8 +195,8 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
         lock (_gate)
         {
-            // The log shows them a moment later.
-            commits.ForEach(error == ErrorCode.None ? _stored.Note : static _ => { });
+            // The log mostly shows them a moment later.
+            commits.FindAll(commit => error == ErrorCode.None && !_stored.IsReplaced(commit)).ForEach(_stored.Note);
         }
 
         _options.RecentImports.Add(error == ErrorCode.None && IsPolling ? commits : [], _options.Clock.WallMs);
@@ -201,8 +204,38 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
         async Task<ErrorCode> SendAsync()
         {
+            if (!IsPolling && await CompareAsync(request, commits).ConfigureAwait(false) is var stale and not ErrorCode.None)
+            {
+                return stale;
+            }
+
             using var reply = await _cluster.CoordinatorOf(group).CallAsync<OffsetCommitRequest, OffsetCommitResponse>(request, maxVersion: CommitVersion).ConfigureAwait(false);
             return (ErrorCode)reply.Message.Topics.SelectMany(static topic => topic.Partitions).Select(static partition => partition.ErrorCode).FirstOrDefault(static code => code != 0);
+        }
+    }
+
+    /// <summary>
+    /// Kafka has no conditional commit, and the reader of its log may be behind, or hang. So this asks the coordinator just before a
+    /// commit, and returns an error if that has to be decided again.
+    /// </summary>
+    private async Task<ErrorCode> CompareAsync(OffsetCommitRequest request, List<GroupCommit> commits)
+    {
+        var question = new OffsetFetchRequest { GroupId = request.GroupId, Topics = [] };
+        foreach (var topic in request.Topics)
+        {
+            question.Topics.Add(new() { Name = topic.Name, PartitionIndexes = topic.Partitions.ConvertAll(static p => p.PartitionIndex) });
+        }
+
+        using var reply = await _cluster.CoordinatorOf(request.GroupId)
+            .CallAsync<OffsetFetchRequest, OffsetFetchResponse>(question, maxVersion: FetchVersion).ConfigureAwait(false);
+        var verdicts =
+            from topic in reply.Message.Topics
+            from present in topic.Partitions
+            join commit in commits on (topic.Name, present.PartitionIndex) equals (commit.Topic, commit.Partition)
+            select _stored.MayStore(commit, present.CommittedOffset, present.Metadata);
+        lock (_gate)
+        {
+            return verdicts.Contains(false) ? ErrorCode.UnstableOffsetCommit : (ErrorCode)reply.Message.ErrorCode;
         }
     }
 

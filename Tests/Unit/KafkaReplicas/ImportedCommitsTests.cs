@@ -8,6 +8,21 @@ public sealed class ImportedCommitsTests
     private static readonly GroupCommit Commit = new("demo.billing", "demo.orders", 0, Offset: 50, LeaderEpoch: -1, "own;text", CommittedMs: 1_000);
 
     [Fact]
+    public void A_copy_does_not_replace_a_clients_commit_that_the_log_has_not_shown_yet()
+    {
+        var (commits, copy) = (new ImportedCommits(), new GroupCommit("demo.g", "demo.orders", 0, 16, -1, "", 2_000));
+        Assert.True(commits.MayStore(copy, offset: -1, metadata: null));
+        Assert.True(commits.MayStore(copy, 9, ImportedCommits.MetadataOf(copy with { CommittedMs = 500 })));
+        commits.Note(copy with { Offset = 10, CommittedMs = 1_000 });
+        Assert.True(commits.MayStore(copy, 10, ""));
+        Assert.False(commits.MayStore(copy, 28, ""));
+
+        // The log catches up between the decision and the coordinator's answer.
+        commits.Note(copy with { Offset = 28, CommittedMs = 3_000 });
+        Assert.False(commits.MayStore(copy, 28, ""));
+    }
+
+    [Fact]
     public void The_metadata_carries_the_original_time()
     {
         Assert.Equal(("own;text", 1_000), ImportedCommits.Read(ImportedCommits.MetadataOf(Commit)));

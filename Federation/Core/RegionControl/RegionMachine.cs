@@ -80,9 +80,9 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
             End(caller, input.Failure);
         }
 
-        foreach (var (job, pause) in _watching.Where(watch => HasChanged(watch.Pause)))
+        foreach (var (job, pause) in _watching)
         {
-            Wake(job, pause);
+            EndIfChanged(job, pause);
         }
 
         while (_timers.TryPeek(out var timer, out var due) && due.At <= Now)
@@ -145,11 +145,31 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
     // Renewals of leases change the ledger too, but not its topics.
     private bool HasChanged(RegionCall.Pause pause) => (pause.Seen is { } seen && !ReferenceEquals(seen.Topics, Image.Topics)) || pause.Until?.Invoke(Image) == true;
 
-    private void Wake(Job job, RegionCall pause)
+    /// <summary>Returns whether the pause has ended. A condition that throws fails only its own procedure.</summary>
+    private bool EndIfChanged(Job job, RegionCall.Pause pause)
+    {
+        RegionFailure? failure = null;
+        try
+        {
+            if (!HasChanged(pause))
+            {
+                return false;
+            }
+        }
+        catch (Exception e)
+        {
+            failure = new(e.Message);
+        }
+
+        Wake(job, pause, failure);
+        return true;
+    }
+
+    private void Wake(Job job, RegionCall pause, RegionFailure? failure = null)
     {
         if (ReferenceEquals(job.Call, pause))
         {
-            End(job, null);
+            End(job, failure);
         }
     }
 
@@ -170,9 +190,13 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
 
     private void Advance(Job job)
     {
+        Group? group;
         try
         {
             job.Call = job.Steps.MoveNext() ? job.Steps.Current : null;
+
+            // A query runs only now, so it can throw like the procedure that has built it.
+            group = job.Call is RegionCall.All all ? new(job, new(all.Procedures), all.AtOnce) : null;
         }
         catch (Exception e)
         {
@@ -194,8 +218,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
             case RegionCall.Fail fail:
                 Finish(job, new(fail.Message));
                 break;
-            case RegionCall.Pause pause when HasChanged(pause):
-                End(job, null);
+            case RegionCall.Pause pause when EndIfChanged(job, pause):
                 break;
             case RegionCall.Pause pause:
                 if (pause.Time is { } time)
@@ -209,8 +232,8 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
                 }
 
                 break;
-            case RegionCall.All all:
-                Fill(new Group(job, new(all.Procedures), all.AtOnce));
+            case RegionCall.All:
+                Fill(group!);
                 break;
             default:
                 QueueOf(job.Call).Waiting.Enqueue(job);

@@ -134,7 +134,7 @@ internal sealed class Removals(World world, Fed fed)
     public async Task<bool> BeginAgainAsync(string home)
     {
         var folders = world.Plan.Regions.SelectMany(region => world.BrokersOf(world.ClusterIn(region).Name)).SelectMany(Disks.FoldersOf);
-        if (world.Find(Topic) is not { } lost || folders.Any(folder => Path.GetFileName(folder) == $"{Topic.ClusterName}-0"))
+        if (world.Find(Topic) is not { Move: null } lost || folders.Any(folder => Path.GetFileName(folder) == $"{Topic.ClusterName}-0"))
         {
             return false;
         }

@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Kernel.Machines;
 using Protocol.Wire.Messages;
@@ -6,7 +7,8 @@ namespace Federation.Gateway.Sharing;
 
 /// <summary>A broker's answer to a share fetch, with the tenant's names.</summary>
 /// <param name="At">When it came. The locks of its records have begun then.</param>
-internal sealed record FetchedPart(int NodeId, UpstreamReply<ShareFetchResponse> Reply, Instant At);
+/// <param name="Granted">The shared topics that the tenant had when the broker was asked.</param>
+internal sealed record FetchedPart(int NodeId, UpstreamReply<ShareFetchResponse> Reply, Instant At, AttachedTopics Granted);
 
 /// <summary>
 /// The answers of brokers that wait for a client's next share fetch. Unlike those to other fetches, they cannot be dropped and fetched again: their records are locked.

@@ -90,6 +90,10 @@ internal sealed class ShareGather(GatewayRequest r, ShareSession session, ShareF
             [.. led]));
     }
 
+    /// <summary>A fetch that has waited at the broker can have records from after the sharing of its topic has ended.</summary>
+    private bool IsRevoked(FetchedPart part, Guid topicId) => !part.Granted.IsEmpty && r.Tenant.TopicIds.ToCluster(topicId) is var id
+        && part.Granted.ByAliasId(id) is not null && r.Tenant.Attachments.Granted.ByAliasId(id) is null;
+
     /// <summary>Leaves out answers without content, and those whose locks have expired while the client did not fetch.</summary>
     private List<FetchedPart> TakeFetched()
     {
@@ -97,6 +101,7 @@ internal sealed class ShareGather(GatewayRequest r, ShareSession session, ShareF
         while (!(_isStrict && parts.Count > 0) && session.Fetched.Take() is { } part)
         {
             var response = part.Reply.Message;
+            response.Responses.RemoveAll(topic => IsRevoked(part, topic.TopicId));
             session.LockTimeoutMs = response.AcquisitionLockTimeoutMs > 0 ? response.AcquisitionLockTimeoutMs : session.LockTimeoutMs;
             if ((r.Connection.Clock.Monotonic - part.At).TotalMilliseconds < session.LockTimeoutMs
                 && (response.ErrorCode != (short)ErrorCode.None || response.Responses.Exists(static topic => topic.Partitions.Count > 0)))

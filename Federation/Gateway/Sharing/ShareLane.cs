@@ -57,7 +57,7 @@ internal sealed class ShareLane(int nodeId, string group, string member, Fetched
         if (reply is not null && !IsSessionLost(reply.Message.ErrorCode))
         {
             r.Connection.Quota?.Stored(r.Header.ClientId, reply.Message.DeadLetterBytes);
-            fetched.Add(new(nodeId, reply, r.Connection.Clock.Monotonic));
+            fetched.Add(new(nodeId, reply, r.Connection.Clock.Monotonic, r.Granted));
         }
         else
         {

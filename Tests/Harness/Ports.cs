@@ -25,8 +25,9 @@ internal static class Ports
     public static int Block(int count) => Find(Enumerable.Range(First, End - First - count), first => Enumerable.Range(first, count));
 
     /// <summary>A number that can be added to all these ports, so that the results are free.</summary>
+    /// <remarks>The product's ports end in 0 to 4, so steps of five leave no gaps. A whole run of the tests needs that room.</remarks>
     public static int Offset(IReadOnlyCollection<int> ports) =>
-        Find(Enumerable.Range(1, (End - ports.Max() - 1) / 10).Select(static i => i * 10), offset => ports.Select(port => port + offset));
+        Find(Enumerable.Range(1, (End - ports.Max() - 1) / 5).Select(static i => i * 5), offset => ports.Select(port => port + offset));
 
     private static int Find(IEnumerable<int> candidates, Func<int, IEnumerable<int>> portsOf)
     {

@@ -111,7 +111,11 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
         await SetAsync(tenant, $"{name}-queue", "share.auto.offset.reset", "earliest");
         var java = JavaProgram.RunAsync([.. JavaProgram.CommandOf(Path.Combine(ScriptClient.Folder, "consumers", "Consumers.java")), await tenant.JavaPropertiesAsync("eu"), name, $"{Records}"]);
         Assert.Equal(Records, await Task.Run(() => ReadWithTwoMembers(tenant, name)));
-        Assert.Equal("group: 300 records, 300 different\nqueue: 298 accepted, 298 different, {rejected=[1], released=[1, 2, 3, 4, 5], renewed=[1, 1]}\n", await java);
+        const string Expected = "group: 300 records, 300 different\n"
+            + "queue: 298 accepted, 298 different, {rejected=[1], released=[1, 2, 3, 4, 5], renewed=[1, 1]}\n";
+
+        // Assert.Equal would cut off the error that the client has printed.
+        Assert.True(await java == Expected, await java);
     }
 
     /// <summary>A second member joins while the first one reads. Returns how many records they have read.</summary>

@@ -17,6 +17,8 @@ public sealed class TenantRegions : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
+        // These tests have no faults. A busy machine must not look like one: a new leader knows no locks of share groups.
+        Federation.Machines.ToList().ForEach(static machine => machine.Settings["broker.properties.broker.session.timeout.ms"] = 30_000);
         await Federation.StartAsync();
         Tenant = await Federation.NewTenantAsync();
         await Tenant.FedAsync("eu", "topic", "create", Far, "--partitions", "1", "--home", "us", "--mirror", "eu");

@@ -141,8 +141,20 @@ public sealed class NewGroupTypesTests(RealClusterTests.Region region) : IClassF
             Topics = [new() { TopicId = id, Partitions = [new() { AcknowledgementBatches = batches }] }],
         })).Responses.FirstOrDefault()?.Partitions[0];
 
-        async Task<long> StartOffsetAsync() => (await Door.CallAsync<DescribeShareGroupOffsetsResponse>(client, 1, new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = "workers", Topics = null }] }))
-            .Groups[0].Topics[0].Partitions[0].StartOffset;
+        // Like every client, this one asks again while the group has no coordinator.
+        async Task<long> StartOffsetAsync()
+        {
+            var question = new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = "workers", Topics = null }] };
+            var group = new DescribeShareGroupOffsetsResponse.GroupResult();
+            await Wait.UntilAsync(async () =>
+            {
+                group = (await Door.CallAsync<DescribeShareGroupOffsetsResponse>(client, 1, question)).Groups[0];
+                return (ErrorCode)group.ErrorCode
+                    is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress);
+            });
+            Assert.Equal(ErrorCode.None, (ErrorCode)group.ErrorCode);
+            return Assert.Single(Assert.Single(group.Topics).Partitions).StartOffset;
+        }
     }
 
     private static Task<FrameClient> ConnectAsync(GatewayNode gateway) => FrameClient.ConnectAsync("127.0.0.1", gateway.EndPoint.Port, "test");

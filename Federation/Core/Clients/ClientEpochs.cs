@@ -42,66 +42,8 @@ internal static class ClientEpochs
     }
 
     /// <summary>
-    /// Where the records of an arriving consumer's last epoch end; null if the cluster can tell. It cannot if the topic is on Apache Kafka
-    /// somewhere, because the same record then has another epoch in each region.
-    /// </summary>
-    /// <param name="epoch">The epoch that the cluster has found for the consumer's.</param>
-    public static long? EndOfForeignEpoch(ClientRouting routing, FederatedTopic? topic, int partition, int epoch = -1)
-    {
-        if (!routing.IsRecent || topic is null || !HasForeignEpochs(topic))
-        {
-            return null;
-        }
-
-        if (!routing.IsAfterLoss || (topic.Move?.IsFailover != true && topic.LastMove?.IsFailover != true))
-        {
-            return long.MaxValue;
-        }
-
-        // Only the new home has written records with such an epoch, so the consumer has arrived before.
-        if (topic.Move is not { IsFailover: true } && epoch >= HomeEpochs.FirstLeaderEpochOf(topic.LastFailover))
-        {
-            return null;
-        }
-
-        var start = topic.Move is { IsFailover: true } failover ? failover.FencedEnds : topic.HomeStart;
-        return partition >= 0 && partition < start.Length ? start[partition] : null;
-    }
-
-    /// <summary>
-    /// Whether a region's cluster knows the epochs of all its consumers, because no switch has brought any from a log with other epochs.
-    /// The ledger must not answer for it then: a planned switch would hide the truncation of a failover just before it.
-    /// </summary>
-    public static bool AreAllOwn(ClientRouting routing, FederatedTopic? topic, RegionId region)
-    {
-        bool HasGotClients(RegionId one) => routing.Shifts.Any(shift => shift.Region == one.Name);
-        bool TakesPart(RegionId one) =>
-            HasGotClients(one) || routing.Routes.Principals().Any(principal => !routing.Routes.Serves(principal, one.Name));
-
-        return !routing.IsAfterLoss && topic is { LastFailover: > 0 } && !topic.IsOnKafka(region)
-            && (!HasGotClients(region) || !(topic.IsRebuilt || topic.KafkaReplicas.Any(replica => TakesPart(replica.Region))));
-    }
-
-    /// <summary>
-    /// Whether a consumer keeps its position, however long ago it has arrived. Apache Kafka gives new records low epochs, which have long
-    /// ended on our brokers. If only planned changes have ended them, nothing was truncated.
-    /// </summary>
-    /// <param name="epoch">The epoch that the region's cluster has found for the consumer's.</param>
-    public static bool HasEndedAsPlanned(ClientRouting routing, FederatedTopic? topic, RegionId region, int epoch) =>
-        !routing.Shifts.IsEmpty
-        && topic is { FencingEpoch: > 1, LastFailover: 0, ReservedEpoch: 0, Forks.IsEmpty: true, Cuts.IsEmpty: true }
-        && HasForeignEpochs(topic) && !topic.IsOnKafka(region) && epoch < HomeEpochs.FirstLeaderEpochOf(1);
-
-    /// <summary>
-    /// Whether a consumer has to wait if a region's log lacks its epoch. After a loss, nothing has waited for the mirrors. The consumer's
-    /// position would be out of range, and it would skip records.
-    /// </summary>
-    public static bool MayLackEpoch(ClientRouting routing, FederatedTopic? topic, RegionId region) =>
-        routing is { IsRecent: true, IsAfterLoss: true } && topic is not null && (topic.Home != region || topic.IsCutDue(region));
-
-    /// <summary>
     /// Whether members get their group's offsets without epochs. On Apache Kafka, the epochs from before and after a failover are alike, so
-    /// <see cref="EndOfForeignEpoch"/> would send the group back to the failover at each rebalance.
+    /// <see cref="EpochEnds"/> would send the group back to the failover at each rebalance.
     /// </summary>
     public static bool HidesCommitted(FederationImage image, TenantId tenant, RegionId region) =>
         ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }

@@ -1,5 +1,6 @@
 using Federation.Core.Groups;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Protocol.Wire.Records;
 
@@ -12,7 +13,7 @@ namespace Federation.Core.Clients;
 /// </summary>
 internal sealed class FailoverEpochs
 {
-    private const int EpochsPerHome = 1 << 16;
+    private const int EpochsPerHome = RebuiltBatches.EpochsPerHome;
 
     /// <summary>No home has so many elections that it uses the middle of its range.</summary>
     private const int Middle = EpochsPerHome / 2;
@@ -23,7 +24,7 @@ internal sealed class FailoverEpochs
     public FailoverEpochs(FederationImage image, string tenant, RegionId region)
     {
         Image = image;
-        foreach (var topic in image.OwnAndSharedTopics(tenant).Where(ClientEpochs.HasForeignEpochs))
+        foreach (var topic in image.OwnAndSharedTopics(tenant))
         {
             if (topic.KafkaReplicaIn(region) is { } replica && Of(topic, region) is { } epoch)
             {

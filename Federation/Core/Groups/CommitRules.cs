@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Clients;
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -25,7 +26,7 @@ public static class CommitRules
             if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka))
             {
                 // With another cluster's leader epoch, a consumer would believe that the log was truncated.
-                var hasOwnEpochs = topic is not null && (topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home));
+                var hasOwnEpochs = topic is not null && ClientEpochs.HasForeignEpochs(topic);
                 yield return commit with
                 {
                     TopicId = topic?.HomeId ?? commit.TopicId,

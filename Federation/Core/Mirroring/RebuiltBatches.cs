@@ -12,7 +12,7 @@ namespace Federation.Core.Mirroring;
 /// </summary>
 public static class RebuiltBatches
 {
-    private const int EpochsPerHome = 1 << 16;
+    internal const int EpochsPerHome = 1 << 16;
 
     /// <summary>The whole batches in some runs of them.</summary>
     public static List<ReadOnlyMemory<byte>> Split(IEnumerable<ReadOnlyMemory<byte>> runs)

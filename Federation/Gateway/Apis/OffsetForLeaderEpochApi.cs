@@ -48,29 +48,14 @@ internal sealed class OffsetForLeaderEpochApi
 
         var (image, region) = (r.Connection.Image!, r.Tenant.View.Region);
         var asked = ((OffsetForLeaderEpochRequest)r.Message!).Topics
-            .SelectMany(static topic => topic.Partitions, static (topic, p) => (topic.Topic, p.Partition, (int?)p.LeaderEpoch)).ToHashSet();
-        foreach (var topic in response.Topics)
+            .SelectMany(static topic => topic.Partitions, static (topic, p) => (Key: (topic.Topic, p.Partition), p.LeaderEpoch))
+            .ToLookup(static one => one.Key, static one => one.LeaderEpoch);
+        foreach (var topic in response.Topics.Where(topic => image.Topics.ContainsKey(topic.Topic)))
         {
-            var known = image.Topics.TryGetValue(topic.Topic, out var found) ? image.AsReadBy(found, r.Tenant.Names.Tenant.Name) : null;
-            if (ClientEpochs.AreAllOwn(place.Routing, known, region))
-            {
-                continue;
-            }
-
+            var ends = new EpochEnds(place.Routing, image.AsReadBy(image.Topics[topic.Topic], r.Tenant.Names.Tenant.Name), region);
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
-                var hasContinued = asked.Contains((topic.Topic, partition.Partition, FailoverEpochs.Of(known, region)));
-                var foreignEnd = hasContinued || ClientEpochs.HasEndedAsPlanned(place.Routing, known, region, partition.LeaderEpoch)
-                    ? long.MaxValue
-                    : ClientEpochs.EndOfForeignEpoch(place.Routing, known, partition.Partition, partition.LeaderEpoch);
-                if (foreignEnd is { } end)
-                {
-                    (partition.LeaderEpoch, partition.EndOffset) = (Math.Max(0, partition.LeaderEpoch), end);
-                }
-                else if (partition.EndOffset < 0 && ClientEpochs.MayLackEpoch(place.Routing, known, region))
-                {
-                    partition.ErrorCode = (short)ErrorCode.OffsetNotAvailable;
-                }
+                ends.Correct(partition, asked[(topic.Topic, partition.Partition)].FirstOrDefault(-1));
             }
         }
     }

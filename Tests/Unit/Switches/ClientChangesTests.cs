@@ -6,7 +6,9 @@ using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
 using Kernel.Ids;
+using Protocol.Wire;
 using Tests.Unit.Homes;
+using static Protocol.Wire.Messages.OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult;
 using static Tests.Unit.Homes.OrdersLedger;
 
 namespace Tests.Unit.Switches;
@@ -141,12 +143,12 @@ public sealed class ClientChangesTests
     [Fact]
     public void Where_records_have_other_epochs_the_ledger_says_what_a_loss_has_truncated()
     {
-        long? End() => ClientEpochs.EndOfForeignEpoch(Routing, _ledger.Orders with { IsRebuilt = true }, partition: 1);
+        long? End() => EndFromLedger(_ledger.Orders with { IsRebuilt = true }, Us);
         Ask(new ClientWish.Standby(null, "eu", "us"));
         Assert.Equal(long.MaxValue, End());
         _ledger.FailOver(Us, [5, 7]);
         Assert.Equal(7, End());
-        Assert.Null(ClientEpochs.EndOfForeignEpoch(Routing, _ledger.Orders, partition: 1));
+        Assert.Null(EndFromLedger(_ledger.Orders, Us));
         Run(400);
         Assert.Null(End());
     }
@@ -155,7 +157,7 @@ public sealed class ClientChangesTests
     public void A_late_consumer_with_an_epoch_of_Apache_Kafka_keeps_its_position_after_planned_moves()
     {
         var moved = _ledger.Orders with { IsRebuilt = true, FencingEpoch = 3 };
-        bool Keeps(FederatedTopic topic, int epoch = 0) => ClientEpochs.HasEndedAsPlanned(Routing, topic, Us, epoch);
+        bool Keeps(FederatedTopic topic, int epoch = 0) => EndFromLedger(topic, Us, epoch) == EpochEnds.NotTruncated;
         Assert.False(Keeps(moved));
         Ask(ToUs);
         Run(400);
@@ -187,7 +189,7 @@ public sealed class ClientChangesTests
         var number = Routing.Number;
         Ask(new ClientWish.Follow(!Routing.Routes.FollowsHomes));
         Assert.Equal((number + 1, null), (Routing.Number, Routing.Change));
-        Assert.Equal(7, ClientEpochs.EndOfForeignEpoch(Routing, _ledger.Orders with { IsRebuilt = true }, partition: 1));
+        Assert.Equal(7, EndFromLedger(_ledger.Orders with { IsRebuilt = true }, Us));
     }
 
     [Fact]
@@ -198,11 +200,11 @@ public sealed class ClientChangesTests
 
         Ask(ToUs);
         Assert.Equal("us", Serving);
-        Assert.True(ClientEpochs.AreAllOwn(Routing, OnKafka(Ap), Us));
-        Assert.True(ClientEpochs.AreAllOwn(Routing, OnKafka(Us), Eu));
-        Assert.False(ClientEpochs.AreAllOwn(Routing, OnKafka(Eu), Us));
-        Assert.False(ClientEpochs.AreAllOwn(Routing, OnKafka(Us), Us));
-        Assert.False(ClientEpochs.AreAllOwn(Routing, OnKafka(Ap) with { IsRebuilt = true }, Us));
+        Assert.Null(EndFromLedger(OnKafka(Ap), Us));
+        Assert.Null(EndFromLedger(OnKafka(Us), Eu));
+        Assert.NotNull(EndFromLedger(OnKafka(Eu) with { Home = Us }, Us));
+        Assert.NotNull(EndFromLedger(OnKafka(Us), Us));
+        Assert.NotNull(EndFromLedger(OnKafka(Ap) with { IsRebuilt = true }, Us));
     }
 
     [Fact]
@@ -211,7 +213,7 @@ public sealed class ClientChangesTests
         Ask(new ClientWish.Standby(null, "eu", "us"));
         _ledger.FailOver(Us, [5, 7]);
         var (image, orders) = (_ledger.Image, _ledger.Orders with { IsRebuilt = true });
-        Assert.Null(ClientEpochs.EndOfForeignEpoch(Routing, orders, partition: 1, HomeEpochs.FirstLeaderEpochOf(orders.FencingEpoch)));
+        Assert.Null(EndFromLedger(orders, Us, HomeEpochs.FirstLeaderEpochOf(orders.FencingEpoch)));
         Assert.False(ClientEpochs.HidesCommitted(image, orders.Tenant, Us));
 
         var onKafka = image.Topics.SetItem(orders.ClusterName, orders with { KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] });
@@ -221,11 +223,12 @@ public sealed class ClientChangesTests
     [Fact]
     public void After_a_loss_a_consumer_waits_for_a_mirror_that_lacks_its_epoch()
     {
+        bool Waits(RegionId region) => Corrected(_ledger.Orders, region, epoch: 0).ErrorCode == (short)ErrorCode.OffsetNotAvailable;
         Ask(new ClientWish.Standby(null, "eu", "us"));
-        Assert.False(ClientEpochs.MayLackEpoch(Routing, _ledger.Orders, Us));
+        Assert.False(Waits(Us));
         _ledger.FailOver(Ap, [0, 0]);
-        Assert.True(ClientEpochs.MayLackEpoch(Routing, _ledger.Orders, Us));
-        Assert.False(ClientEpochs.MayLackEpoch(Routing, _ledger.Orders, Ap));
+        Assert.True(Waits(Us));
+        Assert.False(Waits(Ap));
     }
 
     [Fact]
@@ -283,6 +286,16 @@ public sealed class ClientChangesTests
         Assert.All(
             [read.Routing, ClientRouting.Of(codec.ReadImage(image.WrittenSpan), "demo")],
             copy => Assert.Equal(JsonSerializer.Serialize(Routing), JsonSerializer.Serialize(copy)));
+    }
+
+    private long? EndFromLedger(FederatedTopic topic, RegionId region, int epoch = 0) =>
+        Corrected(topic, region, epoch).EndOffset is >= 0 and var end ? end : null;
+
+    private EpochEndOffset Corrected(FederatedTopic topic, RegionId region, int epoch)
+    {
+        var answer = new EpochEndOffset { Partition = 1, LeaderEpoch = epoch, EndOffset = -1 };
+        new EpochEnds(Routing, topic, region).Correct(answer, epoch);
+        return answer;
     }
 
     private ClientRequest Ask(ClientWish wish)

@@ -52,11 +52,12 @@ public sealed class FailoverEpochsTests
     [Fact]
     public void The_next_failover_sends_the_consumer_back()
     {
-        var (read, routing) = (Epoch, ClientRouting.None with { IsRecent = true, IsAfterLoss = true });
+        var read = Epoch;
+        Assert.Equal(EpochEnds.NotTruncated, EndOf(read, Us));
         _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Ap, Orders.FencingEpoch));
         _ledger.FailOver(Ap, [5, 7]);
         Assert.NotEqual(read, FailoverEpochs.Of(Orders, Ap));
-        Assert.Equal(7, ClientEpochs.EndOfForeignEpoch(routing, Orders, partition: 1, read));
+        Assert.Equal(7, EndOf(read, Ap));
     }
 
     [Fact]
@@ -67,6 +68,13 @@ public sealed class FailoverEpochsTests
         commit.Topics[0].Partitions = [new() { CommittedLeaderEpoch = Epoch }, new() { CommittedLeaderEpoch = own }];
         MovedEpochs.ToCluster(Arrival.None with { EpochShift = _shift }, commit);
         Assert.Equal([-1, own], commit.Topics[0].Partitions.Select(static partition => partition.CommittedLeaderEpoch));
+    }
+
+    private long EndOf(int epoch, RegionId region)
+    {
+        var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { Partition = 1, LeaderEpoch = epoch };
+        new EpochEnds(ClientRouting.None with { IsRecent = true, IsAfterLoss = true }, Orders, region).Correct(answer, epoch);
+        return answer.EndOffset;
     }
 
     /// <summary>The epochs that a client gets for two batches, after which the answer ends within a third one.</summary>

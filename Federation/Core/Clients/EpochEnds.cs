@@ -1,0 +1,76 @@
+using Federation.Core.Homes;
+using Kernel.Ids;
+using Protocol.Wire;
+using static Protocol.Wire.Messages.OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult;
+
+namespace Federation.Core.Clients;
+
+/// <summary>
+/// Decides where the last leader epoch of a consumer ends, if the consumer may come from another region. A cluster cannot tell that for a
+/// topic that is on Apache Kafka somewhere, because the same record then has another epoch in each region. Pure.
+/// </summary>
+internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, RegionId region)
+{
+    /// <summary>The end with which a consumer keeps its position.</summary>
+    public const long NotTruncated = long.MaxValue;
+
+    /// <summary>
+    /// Whether no switch has brought consumers from a log with other epochs. The ledger must not answer for the cluster then: a planned
+    /// switch would hide the truncation of a failover just before it.
+    /// </summary>
+    private bool HasOnlyOwnEpochs => !routing.IsAfterLoss && topic.LastFailover > 0 && !topic.IsOnKafka(region)
+        && (!HasGotClients(region) || !(topic.IsRebuilt || topic.KafkaReplicas.Any(replica => TakesPart(replica.Region))));
+
+    /// <summary>After a loss, nothing has waited for the mirrors.</summary>
+    private bool MayLag => routing is { IsRecent: true, IsAfterLoss: true } && (topic.Home != region || topic.IsCutDue(region));
+
+    /// <summary>Corrects a successful answer of the region's cluster.</summary>
+    /// <param name="asked">The epoch that the consumer has named.</param>
+    public void Correct(EpochEndOffset answer, int asked)
+    {
+        if (FromLedger(answer.Partition, asked, answer.LeaderEpoch) is { } end)
+        {
+            (answer.LeaderEpoch, answer.EndOffset) = (Math.Max(0, answer.LeaderEpoch), end);
+        }
+        else if (answer.EndOffset < 0 && MayLag)
+        {
+            // The consumer has to wait. Its position would be out of range, and it would skip records.
+            answer.ErrorCode = (short)ErrorCode.OffsetNotAvailable;
+        }
+    }
+
+    /// <summary>Null if the cluster's answer holds.</summary>
+    /// <param name="found">The epoch that the cluster has found for the consumer's.</param>
+    private long? FromLedger(int partition, int asked, int found) =>
+        !ClientEpochs.HasForeignEpochs(topic) || HasOnlyOwnEpochs ? null
+        : asked == FailoverEpochs.Of(topic, region) || HasEndedAsPlanned(found) ? NotTruncated
+        : !routing.IsRecent ? null
+        : routing.IsAfterLoss ? AfterLoss(partition, found)
+        : NotTruncated;
+
+    private long? AfterLoss(int partition, int found)
+    {
+        long? At(IReadOnlyList<long> start) => partition >= 0 && partition < start.Count ? start[partition] : null;
+        return topic switch
+        {
+            { Move: { IsFailover: true } failover } => At(failover.FencedEnds),
+
+            // Only the new home has written records with a later epoch, so such a consumer has arrived before.
+            { LastMove.IsFailover: true } => found < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover) ? At(topic.HomeStart) : null,
+            _ => NotTruncated,
+        };
+    }
+
+    /// <summary>
+    /// Apache Kafka gives new records low epochs, which have long ended on our brokers. If only planned changes have ended them, nothing
+    /// was truncated, however late the consumer arrives.
+    /// </summary>
+    private bool HasEndedAsPlanned(int found) => !routing.Shifts.IsEmpty
+        && topic is { FencingEpoch: > 1, LastFailover: 0, ReservedEpoch: 0, Forks.IsEmpty: true, Cuts.IsEmpty: true }
+        && !topic.IsOnKafka(region) && found < HomeEpochs.FirstLeaderEpochOf(1);
+
+    private bool HasGotClients(RegionId one) => routing.Shifts.Any(shift => shift.Region == one.Name);
+
+    private bool TakesPart(RegionId one) =>
+        HasGotClients(one) || routing.Routes.Principals().Any(principal => !routing.Routes.Serves(principal, one.Name));
+}

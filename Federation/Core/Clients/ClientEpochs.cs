@@ -30,9 +30,8 @@ internal static class ClientEpochs
         FederationImage image, string tenant, (string From, string To) way, IReadOnlyDictionary<string, int>? lowest)
     {
         // A lost region cannot be asked. But its epochs are within the range of the present home, or of one that takes over just now.
-        // Those of Apache Kafka are lower, but after a loss the new region needs that room for FailoverEpochs.
-        bool IsLow(FederatedTopic topic) => lowest is not null && topic.IsOnKafka(new(way.From));
-        long Gap(FederatedTopic topic) => HomeEpochs.FirstLeaderEpochOf(IsLow(topic) ? 1 : topic.NextFencingEpoch + 1)
+        // Those of Apache Kafka are lower, but the new region needs that room for FailoverEpochs.
+        long Gap(FederatedTopic topic) => HomeEpochs.FirstLeaderEpochOf(topic.NextFencingEpoch + 1)
             - (long)Math.Max(0, lowest?.GetValueOrDefault(topic.ClusterName) ?? 0);
         long OfMoves(string region) => image.MovesOf(new(region), tenant)?.Arrival.EpochShift ?? 0;
 

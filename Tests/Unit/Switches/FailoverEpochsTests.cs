@@ -18,10 +18,12 @@ public sealed class FailoverEpochsTests
 
     private readonly OrdersLedger _ledger = new();
     private readonly int _shift;
+    private readonly int _plannedShift;
 
     public FailoverEpochsTests()
     {
         _shift = (int)ClientEpochs.Needed(Image, "demo", ("eu", "us"), lowest: null).Shift;
+        _plannedShift = (int)ClientEpochs.Needed(Image, "demo", ("eu", "us"), new Dictionary<string, int> { ["demo.orders"] = 3 }).Shift;
         _ledger.FailOver(Us, [5, 7]);
     }
 
@@ -39,6 +41,9 @@ public sealed class FailoverEpochsTests
         Assert.Equal([Epoch, Epoch], Fetch(Us, ("", IdInUs), _shift));
         Assert.Equal([0, 0], Fetch(Us, ("demo.other", Guid.Empty), _shift));
     }
+
+    [Fact]
+    public void They_do_so_also_just_after_a_planned_switch() => Assert.Equal([Epoch, Epoch], Fetch(Us, ("", IdInUs), _plannedShift));
 
     [Fact]
     public void No_batch_has_a_higher_epoch_than_its_leader() => Assert.Equal([0, 0], Fetch(Us, ("", IdInUs), Epoch - 1));

@@ -112,7 +112,8 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         {
             if (next.RegionOf(client.Principal, region) is var to && to != region)
             {
-                Moving.Add(new(client, region, to, ObstaclesOf(client, to)));
+                var hidden = FollowCheck.HiddenTruncations(machine.Image, client, new(region), new(to));
+                Moving.Add(new(client, region, to, [.. ObstaclesOf(client, to), .. hidden]));
             }
             else if (wish is ClientWish.Standby && next.SpareOf(client.Principal, region) is { } spare)
             {

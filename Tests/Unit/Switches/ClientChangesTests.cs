@@ -208,6 +208,17 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_planned_switch_that_would_hide_a_truncation_is_refused_until_the_old_region_has_made_it()
+    {
+        _ledger.FailOver(Us, [5, 7]);
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { IsRebuilt = true });
+        Assert.Contains("eu has not truncated orders", Ask(ToUs).Refusal!.Message, StringComparison.Ordinal);
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, _ledger.Orders.FencingEpoch));
+        Ask(ToUs);
+        Assert.Equal("us", Serving);
+    }
+
+    [Fact]
     public void A_consumer_that_has_continued_after_a_loss_does_not_go_back_again()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));

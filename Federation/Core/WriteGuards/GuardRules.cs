@@ -9,7 +9,8 @@ namespace Federation.Core.WriteGuards;
 internal static class GuardRules
 {
     public const string NotUpgraded =
-        "rpo.max and automatic failover work on Apache Kafka once all processes are upgraded, and none has `feature-level: hold`";
+        "rpo.max and automatic failover work on Apache Kafka once all processes are upgraded and reach the control ledger, "
+        + "and none has `feature-level: hold`";
 
     /// <summary>Whether a broker's acknowledgement is not enough for the topic, if that broker is Apache Kafka.</summary>
     public static bool NeedsGuard(this FederatedTopic topic) => topic.Failover == FailoverMode.Auto || RpoRules.Applies(topic.Configs);

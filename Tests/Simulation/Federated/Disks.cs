@@ -36,6 +36,10 @@ internal static partial class Disks
     public static string[] FoldersOf(Machine machine) =>
         Path.Combine(machine.BrokerFolder, "logs") is var logs && Directory.Exists(logs) ? Directory.GetDirectories(logs) : [];
 
+    /// <summary>Whether one of the brokers has a topic's first partition.</summary>
+    public static bool HaveTopic(IEnumerable<Machine> brokers, string clusterName) =>
+        brokers.SelectMany(FoldersOf).Any(folder => Path.GetFileName(folder) == $"{clusterName}-0");
+
     public static IEnumerable<int> RecordsIn(string folder) => Directory.GetFiles(folder, "*.log", SearchOption.AllDirectories)
         .SelectMany(static file => Write.IdsIn(Encoding.Latin1.GetString(File.ReadAllBytes(file))));
 

@@ -55,8 +55,21 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
     }
 
     private static Task RequireDeliveredAsync(Application consumer, HashSet<int> delivered, IEnumerable<Stored> wanted) =>
-        World.EventuallyAsync("S1", async () => await consumer.TryStepAsync() ?? wanted.Where(record => !delivered.Contains(record.Id))
-            .Select(record => $"the reader's {consumer.GetType().Name} has skipped {record}").FirstOrDefault());
+        World.EventuallyAsync("S1", async () =>
+        {
+            // A fetch ends with its segment, and a tiered topic has dozens.
+            var missing = wanted.Where(record => !delivered.Contains(record.Id));
+            int before;
+            string? failure;
+            do
+            {
+                before = delivered.Count;
+                failure = await consumer.TryStepAsync();
+            }
+            while (delivered.Count > before && missing.Any());
+
+            return failure ?? missing.Select(record => $"the reader's {consumer.GetType().Name} has skipped {record}").FirstOrDefault();
+        });
 
     private KafkaClient Connect(string region) => new(world, region)
     {

@@ -202,8 +202,8 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
     private async Task<bool> SaveForkAsync(string region, string name)
     {
         // The finding stays until the region lists its clusters' topics again.
-        var folders = world.Machines.Where(machine => machine.Region == region && machine.Cluster is not null).SelectMany(Disks.FoldersOf);
-        if (!_savedForks.Add(name) && !folders.Any(folder => Path.GetFileName(folder) == $"demo.{name}-0"))
+        var brokers = world.Machines.Where(machine => machine.Region == region && machine.Cluster is not null);
+        if (!_savedForks.Add(name) && !Disks.HaveTopic(brokers, $"demo.{name}"))
         {
             return false;
         }

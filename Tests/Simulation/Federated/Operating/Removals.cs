@@ -133,8 +133,8 @@ internal sealed class Removals(World world, Fed fed)
     /// <summary>Adopts an empty topic if no broker has the ledger's: its home has lost it before a mirror had it.</summary>
     public async Task<bool> BeginAgainAsync(string home)
     {
-        var folders = world.Plan.Regions.SelectMany(region => world.BrokersOf(world.ClusterIn(region).Name)).SelectMany(Disks.FoldersOf);
-        if (world.Find(Topic) is not { Move: null } lost || folders.Any(folder => Path.GetFileName(folder) == $"{Topic.ClusterName}-0"))
+        var brokers = world.Plan.Regions.SelectMany(region => world.BrokersOf(world.ClusterIn(region).Name));
+        if (world.Find(Topic) is not { Move: null } lost || Disks.HaveTopic(brokers, Topic.ClusterName))
         {
             return false;
         }

@@ -18,8 +18,8 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     /// Whether no switch has brought consumers from a log with other epochs. The ledger must not answer for the cluster then: a planned
     /// switch would hide the truncation of a failover just before it.
     /// </summary>
-    private bool HasOnlyOwnEpochs => !routing.IsAfterLoss && topic.LastFailover > 0 && !topic.IsOnKafka(region)
-        && (!HasGotClients(region) || !(topic.IsRebuilt || topic.KafkaReplicas.Any(replica => TakesPart(replica.Region))));
+    private bool HasOnlyOwnEpochs => topic.LastFailover > 0 && !topic.IsOnKafka(region)
+        && (!HasGotClients(region) || !(routing.IsAfterLoss || topic.IsRebuilt || topic.KafkaReplicas.Any(one => TakesPart(one.Region))));
 
     /// <summary>After a loss, nothing has waited for the mirrors.</summary>
     private bool MayLag => routing is { IsRecent: true, IsAfterLoss: true } && (topic.Home != region || topic.IsCutDue(region));
@@ -50,7 +50,10 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
 
     private long? AfterLoss(int partition, int found)
     {
-        long? At(IReadOnlyList<long> start) => partition >= 0 && partition < start.Count ? start[partition] : null;
+        // The logs differ before the new home's start if a client has written to its mirror on Apache Kafka.
+        var forks = topic.Forks.Where(fork => fork.FencingEpoch >= topic.LastFailover).SelectMany(static fork => fork.Ranges)
+            .Where(range => range.Partition == partition && range.To > range.From).Select(static range => range.From);
+        long? At(IReadOnlyList<long> start) => partition >= 0 && partition < start.Count ? forks.Append(start[partition]).Min() : null;
         return topic switch
         {
             { Move: { IsFailover: true } failover } => At(failover.FencedEnds),

@@ -219,6 +219,24 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_consumer_goes_back_to_a_fork_that_begins_before_the_start_of_the_new_home()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        _ledger.FailOver(Us, [5, 7]);
+        var (orders, epoch) = (_ledger.Orders with { IsRebuilt = true }, _ledger.Orders.LastFailover);
+        TopicFork[] forks = [new(Eu, epoch - 1, "older", [new(1, 0, 2)]), new(Eu, epoch, "last", [new(0, 1, 6), new(1, 3, 6)])];
+        Assert.Equal(3, EndFromLedger(orders with { Forks = [.. forks] }, Eu));
+    }
+
+    [Fact]
+    public void Also_after_a_loss_our_brokers_answer_in_a_region_that_has_got_no_clients()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        _ledger.FailOver(Us, [5, 7]);
+        Assert.Null(EndFromLedger(_ledger.Orders with { IsRebuilt = true }, Ap));
+    }
+
+    [Fact]
     public void A_consumer_that_has_continued_after_a_loss_does_not_go_back_again()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));

@@ -78,7 +78,8 @@ public sealed class FailoverEpochsTests
     private long EndOf(int epoch, RegionId region)
     {
         var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { Partition = 1, LeaderEpoch = epoch };
-        new EpochEnds(ClientRouting.None with { IsRecent = true, IsAfterLoss = true }, Orders, region).Correct(answer, epoch);
+        var routing = ClientRouting.None with { IsRecent = true, IsAfterLoss = true, Shifts = [new(region.Name, _shift)] };
+        new EpochEnds(routing, Orders, region).Correct(answer, epoch);
         return answer.EndOffset;
     }
 

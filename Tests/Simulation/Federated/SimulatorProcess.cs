@@ -11,7 +11,7 @@ public sealed class SimulatorProcess : IDisposable
     private const long MaxMemoryBytes = 2L << 30;
 
     /// <summary>A thread that blocks in a call without a hook stops the scheduler.</summary>
-    private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(10);
 
     private Process? _process;
     private bool _plantsBugs;

@@ -114,6 +114,7 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
                 : null;
         }
 
+        led.ForEach(static partition => partition.Home.TryEndForgotten());
         List<(int Partition, ActiveProducer Producer)> open = [];
         bool HaveEnded() => (open = [.. led.SelectMany(static partition => partition.Home.OpenTransactions().Select(producer => (partition.Index, producer)))]).Count == 0;
         if (await ReplicaWait.UntilAsync(partitions.Options.Clock, HaveEnded, TransactionWait).ConfigureAwait(false))

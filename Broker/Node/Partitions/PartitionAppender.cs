@@ -84,7 +84,7 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
     /// </summary>
     /// <param name="leaderEpoch">The leader epoch in which this broker must lead; -1: any.</param>
     public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag, int leaderEpoch) =>
-        (Topic.Mirror is null ? !IsReady() : Topic.Image.IsHandingOver && Services.Options.HoldsWrites?.Invoke(Topic.Id) == true)
+        (Topic.Mirror is null ? !IsReady() : Topic.Image.IsHandingOver && !IsReadyToHandOver())
             ? AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower)
             : StoreMarker(marker, waiter, tag, leaderEpoch);
 
@@ -137,11 +137,9 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
         return Commits.AwaitCommit(waiter, tag);
     }
 
-    /// <summary>
-    /// A coordinator from an old disk does not know the transactions that are open in the bucket. Its producers would continue them, so
-    /// they are ended before the first write.
-    /// </summary>
-    private bool IsReady() => IsWritable && (Partition.Home.ContinuedInEpoch == 0 || Partition.Home.EndInherited() == ErrorCode.None);
+    private bool IsReady() => IsWritable && Partition.Home.TryEndForgotten();
+
+    private bool IsReadyToHandOver() => Services.Options.HoldsWrites?.Invoke(Topic.Id) != true && Partition.Home.TryEndForgotten();
 
     private AppendOutcome Store(
         Span<byte> batch, LogSettings settings, long nowMs, Sender sender, ICommitWaiter? waiter, int tag, bool acksAll, int leaderEpoch = -1,

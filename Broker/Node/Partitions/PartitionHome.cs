@@ -28,6 +28,13 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
     public bool NeedsMarker(long producerId) =>
         Topic.Image is var image && (image.Mirror is null || (image.IsHandingOver && Log.Producers?.HasOpenTransaction(producerId) == true));
 
+    /// <summary>
+    /// A coordinator from an old disk does not know the transactions that are open in the bucket. Its producers would continue them, and a
+    /// planned move would wait for ever. So this ends them first. False while a mirror may still have their ends, or after an error.
+    /// </summary>
+    public bool TryEndForgotten() => ContinuedInEpoch == 0
+        || (Services.Options.HoldsWrites?.Invoke(Topic.Id) != true && EndInherited() == ErrorCode.None);
+
     /// <summary>The producers with an open transaction.</summary>
     public List<ActiveProducer> OpenTransactions() => FindOpen(static _ => true);
 
@@ -43,7 +50,7 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
 
         // While the log continues after its bucket, it can look writable before it has its producers. Only the lock waits for them.
         var hasNoProducers = Log.Producers is null && ContinuedInEpoch == 0;
-        if (hasNoProducers || image.Mirror is not null || !Partition.IsLeader || Log.Current is not { } log || failoverEpoch == 0)
+        if (hasNoProducers || image.HasAnotherHome || !Partition.IsLeader || Log.Current is not { } log || failoverEpoch == 0)
         {
             return ErrorCode.None;
         }

@@ -4,6 +4,7 @@ using Broker.Node;
 using Broker.Node.Tiering;
 using Hosting;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Unit.Partitions;
 
@@ -38,23 +39,26 @@ public class TieredLogTests
     public async Task A_transaction_whose_end_was_lost_with_the_disk_does_not_block_consumers()
     {
         await using var node = await TieredNode.StartAsync();
-        await node.ProduceAsync(1);
-        var open = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
-        open.Append(node.TimeOf(1), (byte[]?)null, new byte[1]);
-        Assert.Equal(ErrorCode.None, node.Partition.AppendInternal(open.Build()).Error);
-        await node.UntilAllIsRemoteAsync();
-        var folder = node.Partition.Log.Current!.Folder;
-
-        await node.Broker.RestartAsync(() => Directory.Delete(folder, recursive: true));
-
-        await Wait.UntilAsync(() => node.Partition.IsWritable, "the partition accepts no writes");
-        Assert.True(node.Partition.Home.HasContinued);
+        await LoseDiskWithOpenTransactionAsync(node);
 
         // A coordinator from an old disk would let the producer continue.
         var next = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 1, IsTransactional = true };
         next.Append(node.TimeOf(2), (byte[]?)null, new byte[1]);
         Assert.Equal(ErrorCode.InvalidProducerEpoch, node.Partition.Append(next.Build(), 9, waiter: null, tag: 0, acksAll: true).Error);
         await Wait.UntilAsync(() => node.Partition.LastStableOffset == 3, "the transaction stays open");
+        Assert.Equal(1, Assert.Single(node.Partition.FindAborted(2, 3)).FirstOffset);
+    }
+
+    [Fact]
+    public async Task A_transaction_whose_end_was_lost_with_the_disk_does_not_block_a_planned_move()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await LoseDiskWithOpenTransactionAsync(node);
+
+        var handOver = new AlterHomeRequest { TopicId = node.TopicId, HomeRegion = "us", FencingEpoch = 1 };
+        var answer = await node.Broker.Call<AlterHomeRequest, AlterHomeResponse>(0, handOver);
+
+        Assert.Equal((ErrorCode.None, true), ((ErrorCode)answer.ErrorCode, node.Partition.Topic.Image.IsHandingOver));
         Assert.Equal(1, Assert.Single(node.Partition.FindAborted(2, 3)).FirstOffset);
     }
 
@@ -188,5 +192,20 @@ public class TieredLogTests
 
         await node.AlterAsync(ConfigResourceType.Broker, "", ("remote.log.manager.copy.max.bytes.per.second", "1000000000"));
         await Wait.UntilAsync(async () => await node.ListOffsetAsync(-5) == 5);
+    }
+
+    private static async Task LoseDiskWithOpenTransactionAsync(TieredNode node)
+    {
+        await node.ProduceAsync(1);
+        var open = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        open.Append(node.TimeOf(1), (byte[]?)null, new byte[1]);
+        Assert.Equal(ErrorCode.None, node.Partition.AppendInternal(open.Build()).Error);
+        await node.UntilAllIsRemoteAsync();
+        var folder = node.Partition.Log.Current!.Folder;
+
+        await node.Broker.RestartAsync(() => Directory.Delete(folder, recursive: true));
+
+        await Wait.UntilAsync(() => node.Partition.IsWritable, "the partition accepts no writes");
+        Assert.True(node.Partition.Home.HasContinued);
     }
 }

@@ -40,6 +40,14 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
     /// <param name="isMirror">See <see cref="ClusterChecks.Of"/>.</param>
     public async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(CancellationToken cancel, Func<string, bool>? isMirror = null)
     {
+        var (findings, topics) = await ExamineWithIdsAsync(isMirror, cancel).ConfigureAwait(false);
+        return (findings, topics?.Keys.ToHashSet());
+    }
+
+    /// <summary>The same, with the id of each topic.</summary>
+    internal async Task<(IReadOnlyList<Finding> Findings, Dictionary<string, Guid>? Topics)> ExamineWithIdsAsync(
+        Func<string, bool>? isMirror, CancellationToken cancel)
+    {
         using var late = new CancellationTokenSource(ExamineLimit, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
@@ -196,7 +204,7 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
             moves.Length == 0 ? null : moves);
     }
 
-    private static async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(
+    private static async Task<(IReadOnlyList<Finding> Findings, Dictionary<string, Guid>? Topics)> ExamineAsync(
         ClusterClient calls, Members members, Func<string, bool>? isMirror, CancellationToken cancel)
     {
         if (members.Silent is { } silent)
@@ -213,7 +221,7 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
             [.. described.Brokers.Select(b => new BrokerFacts(b.BrokerId, $"{b.Host}:{b.Port}", b.IsFenced))],
             partitions.ConvertAll(p => moves.TryGetValue((p.Topic, p.Index), out var adding) ? p with { Adding = adding } : p),
             isMirror));
-        return (findings, topics.Select(t => t.Name!).ToHashSet());
+        return (findings, topics.DistinctBy(t => t.Name).ToDictionary(t => t.Name!, t => t.TopicId));
     }
 
     /// <summary>Reads min.insync.replicas only for topics with a replica that is not in sync: for the others, it decides nothing.</summary>

@@ -85,8 +85,9 @@ internal sealed class LocalCluster : IAsyncDisposable
     public async Task<IEnumerable<Finding>> ExamineAsync(IReadOnlyList<PartitionMirrorStatus> mirrors, CancellationToken cancel)
     {
         var before = Image;
-        var (findings, topics) = await Admin.Inspector.ExamineAsync(cancel, name => before.Topics.GetValueOrDefault(name)?.Mirrors.Contains(Region) == true).ConfigureAwait(false);
-        var present = topics?.Where(name => before.Holds(QualifiedName.Parse(name).Tenant)).ToHashSet();
+        bool IsMirror(string name) => before.Topics.GetValueOrDefault(name)?.Mirrors.Contains(Region) == true;
+        var (findings, topics) = await Admin.Inspector.ExamineWithIdsAsync(IsMirror, cancel).ConfigureAwait(false);
+        var present = topics?.Keys.Where(name => before.Holds(QualifiedName.Parse(name).Tenant)).ToHashSet();
         return ClusterFindings.On(
             before, Region, Name,
             [
@@ -95,6 +96,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                 .. present is null ? [] : DataRegionChecks.OfLocal(Image, Region, present),
                 .. present is null ? [] : RemovalChecks.OfStranded(Region, before, present, Image),
                 .. present is null ? [] : ForgottenForks.Of(Region, before, present, Image),
+                .. topics is null ? [] : ReturnedTopics.Of(Region, before, topics, Image),
             ]);
     }
 

@@ -135,6 +135,11 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         Severity.Critical,
         "Take the steps that the finding names, or repair the home's cluster. Do not use `fed topic delete` unless it names that: a mirror may have the only copy.");
     public static readonly FindingKind TopicMissing = TopicUnavailable with { Code = "topic-missing" };
+    public static readonly FindingKind TopicReturned = new(
+        "topic-returned",
+        Severity.Warning,
+        "Save new records with a consumer in its region, and delete the topic on that cluster. "
+            + "If it is still needed, take it over in its last home with `fed topic create --adopt`.");
     public static readonly FindingKind TopicRemovalStuck = new("topic-removal-stuck", Severity.Warning, "Repair the region's cluster. The region then removes the topic by itself.");
     public static readonly FindingKind HomeChangeStuck = new(
         "home-change-stuck",

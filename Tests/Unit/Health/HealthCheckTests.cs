@@ -82,6 +82,20 @@ public sealed class HealthCheckTests
     }
 
     [Fact]
+    public void A_deleted_topic_that_a_cluster_has_again_is_a_finding_unlike_a_new_one_with_its_name()
+    {
+        var id = Guid.NewGuid();
+        var deleted = FederationImage.Empty with { DeletedTopics = [new("acme.t", id)] };
+        static IEnumerable<string> Codes(FederationImage before, Guid present, FederationImage after) =>
+            ReturnedTopics.Of(new("eu"), before, new Dictionary<string, Guid> { ["acme.t"] = present }, after).Select(one => one.Code);
+
+        Assert.Equal(["topic-returned"], Codes(deleted, id, deleted));
+        Assert.Empty(Codes(deleted, Guid.NewGuid(), deleted));
+        Assert.Empty(Codes(_ledger.Image, id, deleted));
+        Assert.Empty(Codes(deleted, id, _ledger.Image));
+    }
+
+    [Fact]
     public void A_topic_that_a_cluster_lacks_is_a_finding_unless_it_is_being_created_or_deleted()
     {
         var open = Following with { Topic = "acme.t" };

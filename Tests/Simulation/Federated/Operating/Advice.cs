@@ -125,6 +125,11 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return SaveDivergedReplicas(finding);
         }
 
+        if (finding.Code == "topic-returned")
+        {
+            return await removals.FreeNameAsync(finding.Region!);
+        }
+
         // The deleted topic is back on an old disk, or in a restored ledger.
         if ($"{finding.Evidence} {finding.Remedy}".Contains("take the new one over with", StringComparison.Ordinal)
             && finding.Subject.Name == $"demo.{Plan.DeletedTopic}")

@@ -74,7 +74,10 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         Describe(next, clients, ways);
         yield return All.One(CheckDeadLetters());
         Refusal = WhyInvalid(routing.Routes, next, clients);
-        if (Refusal is null && (WhyUnreachable(ways) ?? WhySplit(next, clients) ?? WhyHarmful()) is { } why)
+
+        // The rules of the way back end by themselves, so their regions have to learn of them in time.
+        var returns = next.Switches.Except(routing.Routes.Switches).Where(static rule => rule.IsReturn).Select(one => (one.From!, one.To));
+        if (Refusal is null && (WhyUnreachable([.. ways, .. returns]) ?? WhySplit(next, clients) ?? WhyHarmful()) is { } why)
         {
             Refusal = FederationReply.Refused(FederationError.Conflict, why);
         }

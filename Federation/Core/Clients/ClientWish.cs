@@ -82,14 +82,16 @@ internal abstract record ClientWish(string? Principal)
                 }
 
                 var (present, usual) = (routes.RegionOf(principal, origin.Region), after.RegionOf(principal, origin.Region));
-                if (regions.Contains(usual) && after.RegionOf(principal, present) != usual)
-                {
-                    // A shared principal stays in one region. Otherwise a member that restarts would be apart from its group.
-                    returns.Add(new(principal, origin.IsShared ? null : present, usual, principal is null ? [.. named] : [])
-                    {
-                        IsReturn = !origin.IsShared,
-                    });
-                }
+
+                // A region on their way may still have members, if it was cut off when they were sent on.
+                var visited = Enumerable.Range(1, routes.Switches.Length).Where(count => routes.Switches[count - 1].Covers(principal))
+                    .Select(count => (routes with { Switches = routes.Switches[..count] }).RegionOf(principal, origin.Region))
+                    .Where(region => regions.Contains(region) && !routes.Serves(principal, region) && after.Serves(principal, region));
+                var left = visited.Prepend(present).Where(region => regions.Contains(usual) && after.RegionOf(principal, region) != usual);
+
+                // A shared principal stays in one region. Otherwise a member that restarts would be apart from its group.
+                returns.AddRange(left.Select(region => origin.IsShared ? null : region).Distinct().Select(region =>
+                    new ClientSwitch(principal, region, usual, principal is null ? [.. named] : []) { IsReturn = !origin.IsShared }));
             }
 
             var lasting = after.WithoutReturns().Switches;

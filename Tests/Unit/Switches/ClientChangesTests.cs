@@ -182,6 +182,21 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void The_way_back_also_takes_the_members_that_a_cut_off_region_has_kept()
+    {
+        Ask(ToUs);
+        _down = Us;
+        Ask(new ClientWish.Switch(null, "us", "eu"), skipsUnreachable: true);
+        Assert.Contains("us does not answer", Ask(new ClientWish.Back(null, null)).Refusal!.Message, StringComparison.Ordinal);
+
+        _down = null;
+        Assert.Null(Ask(new ClientWish.Back(null, null)).Refusal);
+        Assert.Equal(("eu", "eu"), (Serving, Routing.Routes.RegionOf("shop", "us")));
+        Run(400);
+        Assert.Empty(Routing.Routes.Switches);
+    }
+
+    [Fact]
     public void A_rule_that_moves_no_client_does_not_hide_the_truncation_of_a_loss()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));
@@ -327,9 +342,9 @@ public sealed class ClientChangesTests
         return answer;
     }
 
-    private ClientRequest Ask(ClientWish wish)
+    private ClientRequest Ask(ClientWish wish, bool skipsUnreachable = false)
     {
-        var plan = new ClientPlan(_driver.Machine, "demo", wish);
+        var plan = new ClientPlan(_driver.Machine, "demo", wish) { SkipsUnreachable = skipsUnreachable };
         var request = new ClientRequest(_driver.Machine, plan);
         _driver.Machine.Start(plan.Read().Concat(request.Run(TimeSpan.FromMinutes(1))));
         Run(2);

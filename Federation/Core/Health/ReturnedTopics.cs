@@ -12,15 +12,18 @@ internal static class ReturnedTopics
     public static IEnumerable<Finding> Of(
         RegionId region, FederationImage before, IReadOnlyDictionary<string, Guid> present, FederationImage after) =>
         from deleted in before.DeletedTopics
+        where present.TryGetValue(deleted.Name, out var id) && id == deleted.Id && !after.Leaving.ContainsKey(deleted.Name)
+        let successor = after.Topics.GetValueOrDefault(deleted.Name)
 
-        // A new topic with the name has its own finding.
-        where present.TryGetValue(deleted.Name, out var id) && id == deleted.Id
-            && !after.Topics.ContainsKey(deleted.Name) && !after.Leaving.ContainsKey(deleted.Name)
+        // A mirror or a new topic that needs the name has its own finding, and an operator may have taken the topic over.
+        where successor is null || (successor.HomeId is { } newer && newer != deleted.Id && !successor.Mirrors.Contains(region))
         let tenant = QualifiedName.Parse(deleted.Name).Tenant
 
         // An imported cluster keeps the topics of a deleted tenant, and can be imported again.
         where before.Holds(tenant) && !after.ClustersOf(region).Any(cluster => cluster.Owner == tenant)
         select FindingKind.TopicReturned.About(
             FindingSubject.Topic(deleted.Name),
-            $"{deleted.Name} was deleted in all regions, but {region} has it again: an old disk may have brought it back");
+            $"{deleted.Name} was deleted in all regions, but {region} has it again: an old disk may have brought it back",
+            successor is null ? null : $"Save new records with a consumer in {region}, and delete the topic on that cluster alone. "
+                + "`fed topic delete` would delete the newer topic with its name.");
 }

@@ -93,6 +93,10 @@ public sealed class HealthCheckTests
         Assert.Empty(Codes(deleted, Guid.NewGuid(), deleted));
         Assert.Empty(Codes(_ledger.Image, id, deleted));
         Assert.Empty(Codes(deleted, id, _ledger.Image));
+
+        // The home of a newer topic cannot copy its records back.
+        _ledger.Apply(new FederationRecord.HomeMade("acme", "t", Guid.NewGuid()));
+        Assert.Equal(["topic-returned"], Codes(deleted, id, _ledger.Image));
     }
 
     [Fact]

@@ -73,7 +73,9 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         var ways = routing.WaysTo(next, regions);
         Describe(next, clients, ways);
         yield return All.One(CheckDeadLetters());
-        Refusal = WhyInvalid(routing.Routes, next, clients);
+
+        // The end of a change keeps its number. So the ledger would accept this plan then, which lacks the new routes.
+        Refusal = routing.Change is not null ? ClientRules.Busy(tenant) : WhyInvalid(routing.Routes, next, clients);
 
         // The rules of the way back end by themselves, so their regions have to learn of them in time.
         var returns = next.Switches.Except(routing.Routes.Switches).Where(static rule => rule.IsReturn).Select(one => (one.From!, one.To));
@@ -183,6 +185,8 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
             ClientWish.Standby { Spare: null } when next.Standbys == before.Standbys =>
                 (FederationError.NotFound, $"{whose} has no standby"),
             ClientWish.Switch one when one.From == one.To => (FederationError.Invalid, $"{one.To} is both the old and the new region"),
+            ClientWish.Switch { From: { } from } when before.WithoutReturns().WhereLeftBehind(next, from) is { } present =>
+                (FederationError.Conflict, $"the clients of {from} are in {present} now. Switch them with --from {present}, or use --back"),
             ClientWish.Standby when next.Standbys.Any(static rule => rule.Region == rule.Standby) =>
                 (FederationError.Invalid, "a region cannot be its own standby"),
             _ => (FederationError.None, ""),

@@ -57,6 +57,14 @@ public sealed record ClientRoutes(
 
     internal bool Serves(string? principal, string region) => RegionOf(principal, region) == region;
 
+    /// <summary>
+    /// The region in which running clients would stay, although other routes make a gateway send new ones elsewhere; null for none.
+    /// Their groups would run in both regions.
+    /// </summary>
+    internal string? WhereLeftBehind(ClientRoutes next, string gateway) => Principals().Union(next.Principals())
+        .Where(principal => next.RegionOf(principal, RegionOf(principal, gateway)) != next.RegionOf(principal, gateway))
+        .Select(principal => RegionOf(principal, gateway)).FirstOrDefault();
+
     internal ClientStandby? StandbyOf(string? principal) =>
         Standbys.FirstOrDefault(rule => rule.Principal == principal) ?? Standbys.FirstOrDefault(static rule => rule.Principal is null);
 

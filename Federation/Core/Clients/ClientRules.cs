@@ -22,12 +22,15 @@ internal static class ClientRules
     public static List<string> RegionsOf(FederationImage image, string tenant) =>
         image.Tenants.Find(tenant) is { Regions.IsEmpty: false } account ? [.. account.Regions] : [.. image.Regions.Keys];
 
+    public static FederationReply Busy(string tenant) =>
+        FederationReply.Refused(FederationError.Conflict, $"another switch of the clients of {tenant} runs, or has just ended; try again");
+
     public static Decision Decide(FederationImage image, TenantAccount account, FederationCommand.OfClients command, Now now)
     {
         var routing = account.Clients ?? ClientRouting.None;
         if (command.Number != routing.Number || (command is FederationCommand.EndClientChange) != (routing.Change is not null))
         {
-            return Refuse(FederationError.Conflict, $"another switch of the clients of {account.Id} runs, or has just ended; try again");
+            return new([], Busy(command.Tenant));
         }
 
         if (command is FederationCommand.ChangeClients asked && WhyInvalid(image, command.Tenant, asked.Change) is { } why)

@@ -197,6 +197,33 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_second_switch_from_a_region_does_not_leave_its_running_clients_behind()
+    {
+        Ask(ToUs);
+        Assert.Null(Ask(ToUs).Refusal);
+        Assert.Contains("are in us now", Ask(new ClientWish.Switch(null, "eu", "ap")).Refusal!.Message, StringComparison.Ordinal);
+        Ask(new ClientWish.Switch(null, "us", "ap"));
+        Assert.Equal("ap", Serving);
+    }
+
+    [Fact]
+    public void A_plan_from_before_the_end_of_a_switch_does_not_replace_its_routes()
+    {
+        _behind = "offset";
+        Ask(ToUs);
+        var plan = new ClientPlan(_driver.Machine, "demo", new ClientWish.Follow(true));
+        _driver.Machine.Start(plan.Read());
+        Run(1);
+        _behind = null;
+        Run(2);
+
+        var request = new ClientRequest(_driver.Machine, plan);
+        _driver.Machine.Start(request.Run(TimeSpan.FromMinutes(1)));
+        Run(2);
+        Assert.Equal(("us", FederationError.Conflict), (Serving, request.Refusal?.Error));
+    }
+
+    [Fact]
     public void A_rule_that_moves_no_client_does_not_hide_the_truncation_of_a_loss()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));

@@ -93,6 +93,8 @@ public sealed class HealthCheckTests
         Assert.Empty(Codes(deleted, Guid.NewGuid(), deleted));
         Assert.Empty(Codes(_ledger.Image, id, deleted));
         Assert.Empty(Codes(deleted, id, _ledger.Image));
+        var imported = deleted with { Clusters = deleted.Clusters.Add("company", new("company", new("eu"), 0) { Owner = "acme" }) };
+        Assert.Empty(Codes(deleted, id, imported));
 
         // The home of a newer topic cannot copy its records back.
         _ledger.Apply(new FederationRecord.HomeMade("acme", "t", Guid.NewGuid()));

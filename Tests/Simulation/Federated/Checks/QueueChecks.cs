@@ -8,9 +8,7 @@ internal static class QueueChecks
     public static async Task RequireAsync(World world, Round round, QueueWorker worker, TopicLogs logs)
     {
         var wanted = logs.Records[worker.Topic].FindAll(record => !logs.Replaces(world.History.Writes[record.Id]));
-        await World.EventuallyAsync("N9", async () => await worker.TryStepAsync()
-            ?? wanted.Where(record => !worker.Delivered.Contains(record.Id))
-                .Select(static record => $"the share group has skipped {record}").FirstOrDefault());
+        await RequireDeliveredAsync("N9", worker, worker.Delivered, wanted);
 
         // A dead-letter topic is local, so it is lost with its disks. And a dead letter is made only of a record that is still there.
         var owed = worker.Rejected.FindAll(one => !round.LosesDisksOf(one.Region) && wanted.Exists(record => record.Id == one.Id));
@@ -32,4 +30,21 @@ internal static class QueueChecks
                 : await worker.TryStepAsync() ?? $"{owed[0].Region} has dropped the rejected record {owed[0].Id}";
         });
     }
+
+    public static Task RequireDeliveredAsync(string rule, Application consumer, HashSet<int> delivered, IEnumerable<Stored> wanted) =>
+        World.EventuallyAsync(rule, async () =>
+        {
+            // A fetch ends with its segment, and a tiered topic has dozens.
+            var missing = wanted.Where(record => !delivered.Contains(record.Id));
+            int before;
+            string? failure;
+            do
+            {
+                before = delivered.Count;
+                failure = await consumer.TryStepAsync();
+            }
+            while (delivered.Count > before && missing.Any());
+
+            return failure ?? missing.Select(record => $"the {consumer.GetType().Name} has skipped {record}").FirstOrDefault();
+        });
 }

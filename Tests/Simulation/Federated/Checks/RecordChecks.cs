@@ -28,7 +28,8 @@ internal sealed class RecordChecks(World world, Round round)
             }
 
             // If only its commit marker is in the fork, the topic has the record as an aborted one.
-            var isKept = inForks.Contains(write.Id) || world.History.Saved.Contains(write.Id) || uncommitted.Has(write);
+            var isKept = inForks.Contains(write.Id) || world.History.Saved.Contains(write.Id) || uncommitted.Has(write)
+                || await IsAbortedInMirrorAsync(write);
             Invariant.Require("N7", isKept, $"{write} is neither in its topic nor in a fork, although no fault has destroyed it");
             Invariant.Require(write.Topic.HasRpoZero ? "N10" : "N4", round.MayFork(write), $"{write} is not at its offset in the home");
             world.Story.Count("records excused: in a fork");
@@ -67,6 +68,22 @@ internal sealed class RecordChecks(World world, Round round)
         round.Has(Fault.OldDisks) || round.LosesDisksOf(round.RemovedRegion)
             || world.Find(write.Topic) is not { } topic || LossRules.Open(topic).Any(),
         $"{write} is lost without an open report");
+
+    /// <summary>Apache Kafka gets no aborted records. So after a later move to it, only our brokers have them.</summary>
+    private async Task<bool> IsAbortedInMirrorAsync(Write write)
+    {
+        if (write.Transaction is null || !world.ClusterIn(world.HomeOf(write.Topic)).IsKafka)
+        {
+            return false;
+        }
+
+        async Task<bool> HasAsync(string region, bool isCommitted) =>
+            (await world.ReadAsync(region, write.Topic.Name, isCommitted)).Exists(record => record.Id == write.Id);
+
+        var answers = await Task.WhenAll(world.RegionsOf(write.Topic).Skip(1)
+            .Select(async region => await HasAsync(region, isCommitted: false) && !await HasAsync(region, isCommitted: true)));
+        return answers.Contains(true);
+    }
 
     private IEnumerable<int> ReplacedBy(Stored record)
     {

@@ -32,10 +32,10 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
             await Task.WhenAll(world.RegionsOf(topic).Select(region => World.EventuallyAsync("S2", async () => replicas.Compare(
                 $"{topic} in {region}", await tenant.AskAsync(region, "read", client => client.ReadAllAsync(topic.Name, true)), records))));
             var wanted = records.FindAll(record => !logs.Replaces(world.History.Writes[record.Id]));
-            await RequireDeliveredAsync(group, group.Delivered, wanted.Where(static record => record.Partition == 0));
+            await QueueChecks.RequireDeliveredAsync("S1", group, group.Delivered, wanted.Where(static record => record.Partition == 0));
             if (tenant.Worker is { } worker && worker.Topic == topic)
             {
-                await RequireDeliveredAsync(worker, worker.Delivered, wanted);
+                await QueueChecks.RequireDeliveredAsync("S1", worker, worker.Delivered, wanted);
             }
 
             await Task.WhenAll(world.RegionsOf(topic).Select(region => RequireLastCommitAsync(group, region)));
@@ -53,23 +53,6 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
         Invariant.Require("N6", await tenant.RevokeAsync(world.Plan.Home) == 0, "the sharing cannot be ended");
         await RequireRevokedAsync(clients);
     }
-
-    private static Task RequireDeliveredAsync(Application consumer, HashSet<int> delivered, IEnumerable<Stored> wanted) =>
-        World.EventuallyAsync("S1", async () =>
-        {
-            // A fetch ends with its segment, and a tiered topic has dozens.
-            var missing = wanted.Where(record => !delivered.Contains(record.Id));
-            int before;
-            string? failure;
-            do
-            {
-                before = delivered.Count;
-                failure = await consumer.TryStepAsync();
-            }
-            while (delivered.Count > before && missing.Any());
-
-            return failure ?? missing.Select(record => $"the reader's {consumer.GetType().Name} has skipped {record}").FirstOrDefault();
-        });
 
     private KafkaClient Connect(string region) => new(world, region)
     {

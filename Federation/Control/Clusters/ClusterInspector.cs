@@ -25,7 +25,7 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
     /// <summary>How long the other brokers have to answer if one has no controller. It is part of <see cref="Limit"/>.</summary>
     private static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long <see cref="ExamineAsync"/> takes at most. It is enough to ask a third broker after two that do not answer.</summary>
+    /// <summary>How long an examination takes at most. It is enough to ask a third broker after two that do not answer.</summary>
     internal static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(15);
 
     private readonly ClusterPing _ping = new(cluster, clock);
@@ -38,6 +38,7 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
 
     /// <summary>The cluster's findings, and the names of its topics. If no broker answers or there is no controller, that is the finding, and the names are null.</summary>
     /// <param name="isMirror">See <see cref="ClusterChecks.Of"/>.</param>
+    [Obsolete("The findings of a region include those of its clusters.")]
     public async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(CancellationToken cancel, Func<string, bool>? isMirror = null)
     {
         var (findings, topics) = await ExamineWithIdsAsync(isMirror, cancel).ConfigureAwait(false);

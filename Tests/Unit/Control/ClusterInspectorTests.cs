@@ -30,9 +30,9 @@ public class ClusterInspectorTests
         var well = await inspector.DescribeAsync(CancellationToken.None);
         Assert.Equal((3, 2, 0, 0, 0), (well.Brokers.Length, well.Partitions, well.Offline.Count, well.UnderMinIsr.Count, well.UnderReplicated.Count));
 
-        var (findings, names) = await inspector.ExamineAsync(CancellationToken.None);
+        var (findings, names) = await inspector.ExamineWithIdsAsync(isMirror: null, CancellationToken.None);
         Assert.Empty(findings);
-        Assert.Equal(["all", "one"], names!.Order());
+        Assert.Equal(["all", "one"], names!.Keys.Order());
 
         await cluster.StopAsync(1);
         await Wait.UntilAsync(() => !cluster.Nodes[2].Metadata.Image.IsActive(1) && cluster.Nodes[2].Metadata.Image.Brokers[1].IsFenced, "broker 1 is not fenced");
@@ -44,7 +44,8 @@ public class ClusterInspectorTests
         Assert.NotEqual(1, after.Controller);
         Assert.Equal(
             ["broker-down 1", "partitions-offline one", "partitions-under-min-isr all"],
-            (await inspector.ExamineAsync(CancellationToken.None)).Findings.Select(finding => $"{finding.Code} {finding.Subject.Name}").Order());
+            (await inspector.ExamineWithIdsAsync(isMirror: null, CancellationToken.None)).Findings
+                .Select(finding => $"{finding.Code} {finding.Subject.Name}").Order());
 
         // The metrics of all brokers together count each partition and broker once.
         string[] ones =
@@ -69,7 +70,7 @@ public class ClusterInspectorTests
         Assert.Equal(0, Sum(cluster, "broker_has_controller"));
         Assert.Contains(last.Troubles(), static text => text.Contains("reaches no controller", StringComparison.Ordinal));
 
-        var finding = Assert.Single((await inspector.ExamineAsync(CancellationToken.None)).Findings);
+        var finding = Assert.Single((await inspector.ExamineWithIdsAsync(isMirror: null, CancellationToken.None)).Findings);
         Assert.Equal(("cluster-without-controller", Severity.Critical), (finding.Code, finding.Severity));
         Assert.Contains("brokers that do not answer: 1, 2", finding.Evidence, StringComparison.Ordinal);
         var described = await inspector.DescribeAsync(CancellationToken.None);

@@ -5,6 +5,9 @@ namespace Tests.Simulation.Federated.Checks;
 /// <summary>A share group skips no record (N9), and each record that it has rejected becomes a dead letter (N8).</summary>
 internal static class QueueChecks
 {
+    /// <summary>A group that gets the same records for ever has to reach the time limit.</summary>
+    private const int MaxStepsWithoutPause = 100;
+
     public static async Task RequireAsync(World world, Round round, QueueWorker worker, TopicLogs logs)
     {
         var wanted = logs.Records[worker.Topic].FindAll(record => !logs.Replaces(world.History.Writes[record.Id]));
@@ -31,11 +34,12 @@ internal static class QueueChecks
         });
     }
 
-    public static Task RequireDeliveredAsync(string rule, Application consumer, HashSet<int> delivered, IEnumerable<Stored> wanted) =>
+    public static Task RequireDeliveredAsync(string rule, Application consumer, List<int> delivered, IEnumerable<Stored> wanted) =>
         World.EventuallyAsync(rule, async () =>
         {
             // A fetch ends with its segment, and a tiered topic has dozens.
-            var missing = wanted.Where(record => !delivered.Contains(record.Id));
+            var missing = wanted.ExceptBy(delivered, static record => record.Id);
+            var steps = 0;
             int before;
             string? failure;
             do
@@ -43,7 +47,7 @@ internal static class QueueChecks
                 before = delivered.Count;
                 failure = await consumer.TryStepAsync();
             }
-            while (delivered.Count > before && missing.Any());
+            while (delivered.Count > before && missing.Any() && ++steps < MaxStepsWithoutPause);
 
             return failure ?? missing.Select(record => $"the {consumer.GetType().Name} has skipped {record}").FirstOrDefault();
         });

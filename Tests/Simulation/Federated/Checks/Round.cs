@@ -202,11 +202,12 @@ internal sealed class Round(World world)
 
     /// <summary>
     /// The records that a former home on Apache Kafka has taken after its loss report was closed, from a gateway that had missed the
-    /// failover. The audit requires a fork for them.
+    /// failover. A frozen one may have got them much earlier. The audit requires a fork for them.
     /// </summary>
     private IEnumerable<int> WrittenAfterReturn(TopicPlan topic) => _failovers
         .Where(one => one.Topic == topic && world.ClusterIn(one.From.Name).IsKafka)
-        .SelectMany(one => OnAnyBroker(world.ClusterIn(one.From.Name)).Where(id => world.History.Writes[id].SentMs > one.RejoinedMs));
+        .SelectMany(one => OnAnyBroker(world.ClusterIn(one.From.Name))
+            .Where(id => world.History.Writes[id].AcknowledgedMs > one.RejoinedMs));
 
     /// <summary>The records of forks that stay in their replica on Apache Kafka. These need no loss report.</summary>
     private IEnumerable<int> InForks(FederatedTopic topic) => topic.Forks.Where(static fork => fork.InTopic is not null)

@@ -21,8 +21,8 @@ internal sealed class QueueWorker(World world, TopicPlan topic) : Application(wo
 
     public TopicPlan Topic => topic;
 
-    /// <summary>The ids of the records that it has got, in any region.</summary>
-    public HashSet<int> Delivered { get; } = [];
+    /// <summary>The ids of the records that it has got, in any region, once for each delivery.</summary>
+    public List<int> Delivered { get; } = [];
 
     /// <summary>The records whose rejection a region has confirmed since the last audit.</summary>
     public List<(int Id, string Region)> Rejected { get; } = [];
@@ -75,7 +75,7 @@ internal sealed class QueueWorker(World world, TopicPlan topic) : Application(wo
                 var id = records.Find(record => record.Offset == offset)?.Id;
                 var type = id is null ? Gap : id % 7 == 0 ? Reject : Accept;
                 answers.Add(new() { FirstOffset = offset, LastOffset = offset, AcknowledgeTypes = [type] });
-                Delivered.UnionWith(id is null ? [] : [id.Value]);
+                Delivered.AddRange(id is null ? [] : [id.Value]);
                 rejected.AddRange(type == Reject ? [id!.Value] : []);
                 Story.Detail($"the worker in {client.Region} has got record {id} at {partition}-{offset}");
             }

@@ -12,8 +12,8 @@ internal sealed class SharedConsumer(World world, TopicPlan topic) : Application
 {
     public TopicPlan Topic => topic;
 
-    /// <summary>The ids of the records that it has got, in any region.</summary>
-    public HashSet<int> Delivered { get; } = [];
+    /// <summary>The ids of the records that it has got, in any region, once for each delivery.</summary>
+    public List<int> Delivered { get; } = [];
 
     public long LastCommit { get; private set; }
 
@@ -38,7 +38,7 @@ internal sealed class SharedConsumer(World world, TopicPlan topic) : Application
         }
 
         var fetched = await ReadAsync(client, Math.Max(0, offset), leaderEpoch);
-        Delivered.UnionWith(fetched.Records.Select(static record => record.Id));
+        Delivered.AddRange(fetched.Records.Select(static record => record.Id));
         Story.Detail($"the reader's group in {client.Region} has read {topic} from {offset} (epoch {epoch}) to {fetched.Next}");
         commit.Topics[0].Partitions.Add(new() { CommittedOffset = fetched.Next, CommittedLeaderEpoch = fetched.Epoch ?? epoch });
         await client.CallAsync(commit, 9, static (OffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);

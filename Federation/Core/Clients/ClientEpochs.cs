@@ -48,6 +48,10 @@ internal static class ClientEpochs
         ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }
         && image.OwnAndSharedTopics(tenant.Name).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home));
 
+    /// <summary>Whether a region may still have records that a failover has lost, and another one cannot tell that from epochs.</summary>
+    public static bool HidesTruncation(FederatedTopic? topic, RegionId from, RegionId to) => topic is not null && topic.IsCutDue(from)
+        && HasForeignEpochs(topic) && (topic.IsRebuilt || topic.IsOnKafka(from) || topic.IsOnKafka(to));
+
     /// <summary>Whether the same record may have another epoch in each region.</summary>
     public static bool HasForeignEpochs(FederatedTopic topic) =>
         topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home);

@@ -117,8 +117,8 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         {
             if (next.RegionOf(client.Principal, region) is var to && to != region)
             {
-                var hidden = FollowCheck.HiddenTruncations(machine.Image, client, new(region), new(to));
-                Moving.Add(new(client, region, to, [.. ObstaclesOf(client, to), .. hidden]));
+                var truncations = FollowCheck.DueTruncations(machine.Image, client, new(region), new(to));
+                Moving.Add(new(client, region, to, [.. ObstaclesOf(client, to), .. truncations]));
             }
             else if (wish is ClientWish.Standby && next.SpareOf(client.Principal, region) is { } spare)
             {

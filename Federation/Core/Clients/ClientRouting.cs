@@ -41,7 +41,7 @@ public sealed record ClientRouting(long Number, ClientRoutes Routes, ImmutableAr
     /// <summary>That was so recently that clients may still be arriving.</summary>
     public bool IsRecent { get; init; }
 
-    /// <summary>They come from a lost region, so they may have read records that the others lack.</summary>
+    /// <summary>They come from a lost region, or one that has yet to truncate. So they may have read records that others lack.</summary>
     public bool IsAfterLoss { get; init; }
 
     internal static ClientRouting Of(FederationImage image, string tenant) => image.Tenants.Find(tenant)?.Clients ?? None;

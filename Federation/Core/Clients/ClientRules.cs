@@ -1,4 +1,5 @@
 using Federation.Core.Grants;
+using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -46,7 +47,8 @@ internal static class ClientRules
             FederationCommand.EndClientChange end => Changed(routing, routing.Change!.Next, end.Shifts, now) with
             {
                 // After a change that moves no client, those that still arrive are from the loss.
-                IsAfterLoss = !routing.Change.Skipped.IsEmpty || (end.Shifts is [] && routing is { IsRecent: true, IsAfterLoss: true }),
+                IsAfterLoss = MayHaveReadLostRecords(image, command.Tenant, routing.Change)
+                    || (end.Shifts is [] && routing is { IsRecent: true, IsAfterLoss: true }),
                 Removed = end.Removed,
             },
             FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },
@@ -89,6 +91,10 @@ internal static class ClientRules
             image.Tenants.Tenants.Keys.Select(tenant => WhyNeeded(image, tenant, remove.Region.Equals)).OfType<string>().FirstOrDefault(),
         _ => null,
     };
+
+    private static bool MayHaveReadLostRecords(FederationImage image, string tenant, ClientChange change) =>
+        !change.Skipped.IsEmpty || (change.Uses ?? []).Any(use =>
+            !use.IsGroup && ClientEpochs.HidesTruncation(image.TopicReadAs(tenant, use.Name), new(use.From), new(use.To)));
 
     /// <summary>A failover moves no clients of another tenant. But their positions in a shared topic may be beyond its new end.</summary>
     private static IEnumerable<FederationRecord> OfReaders(FederationImage image, Decision decision) =>

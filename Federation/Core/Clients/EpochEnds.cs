@@ -46,7 +46,12 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
         : asked == FailoverEpochs.Of(topic, region) || HasEndedAsPlanned(found) ? NotTruncated
         : !routing.IsRecent ? null
         : routing.IsAfterLoss ? AfterLoss(partition, found)
+        : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked)
         : NotTruncated;
+
+    /// <summary>Our brokers' epochs show that a consumer has read nothing since, so it may not have noticed the truncation.</summary>
+    private bool IsFromBeforeFailover(int epoch) =>
+        epoch >= HomeEpochs.FirstLeaderEpochOf(1) && epoch < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover);
 
     private long? AfterLoss(int partition, int found)
     {

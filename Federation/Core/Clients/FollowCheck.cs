@@ -26,12 +26,10 @@ internal static class FollowCheck
         return [.. topics.OfType<string>(), .. renewed, .. ids, .. missing, .. more];
     }
 
-    /// <summary>After a planned switch between logs with different epochs, gateways tell consumers that nothing was truncated.</summary>
-    public static IEnumerable<string> HiddenTruncations(FederationImage image, ClientApplication client, RegionId from, RegionId to) =>
-        client.ReadTopics
-            .Where(name => image.TopicReadAs(client.Tenant, name) is { } topic && topic.IsCutDue(from)
-                && ClientEpochs.HasForeignEpochs(topic) && (topic.IsRebuilt || topic.IsOnKafka(from) || topic.IsOnKafka(to)))
-            .Select(name => $"{from} has not truncated {name} since its failover, so a consumer that keeps its position may skip records");
+    /// <summary>Gateways send such consumers back as after a loss. They cannot tell them from others, which may repeat records.</summary>
+    public static IEnumerable<string> DueTruncations(FederationImage image, ClientApplication client, RegionId from, RegionId to) =>
+        client.ReadTopics.Where(name => ClientEpochs.HidesTruncation(image.TopicReadAs(client.Tenant, name), from, to))
+            .Select(name => $"{from} has not truncated {name} since its failover, so consumers may repeat records, as after a loss");
 
     /// <summary>Why a topic's name does not mean the same log in a region; null if it does.</summary>
     public static string? WhyStays(FederationImage image, string tenant, string topic, RegionId to)

@@ -261,6 +261,28 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_switch_that_is_forced_before_the_truncation_sends_consumers_back_to_the_failover()
+    {
+        _ledger.FailOver(Us, [5, 7]);
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { IsRebuilt = true });
+        Ask(ToUs, isForced: true);
+        Assert.Equal(("us", 7), (Serving, EndFromLedger(_ledger.Orders, Us)));
+    }
+
+    [Fact]
+    public void After_the_truncation_a_switch_sends_back_only_the_consumers_that_have_read_nothing_since_the_failover()
+    {
+        _ledger.FailOver(Us, [5, 7]);
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, _ledger.Orders.FencingEpoch));
+        Ask(ToUs);
+        var topic = _ledger.Orders with { IsRebuilt = true, KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] };
+        var first = HomeEpochs.FirstLeaderEpochOf(topic.LastFailover);
+        Assert.Equal(7, EndFromLedger(topic, Us, first - 1));
+        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(topic, Us, first));
+        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(topic, Us, epoch: 0));
+    }
+
+    [Fact]
     public void A_consumer_goes_back_to_a_fork_that_begins_before_the_start_of_the_new_home()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));
@@ -369,9 +391,9 @@ public sealed class ClientChangesTests
         return answer;
     }
 
-    private ClientRequest Ask(ClientWish wish, bool skipsUnreachable = false)
+    private ClientRequest Ask(ClientWish wish, bool skipsUnreachable = false, bool isForced = false)
     {
-        var plan = new ClientPlan(_driver.Machine, "demo", wish) { SkipsUnreachable = skipsUnreachable };
+        var plan = new ClientPlan(_driver.Machine, "demo", wish) { SkipsUnreachable = skipsUnreachable, IsForced = isForced };
         var request = new ClientRequest(_driver.Machine, plan);
         _driver.Machine.Start(plan.Read().Concat(request.Run(TimeSpan.FromMinutes(1))));
         Run(2);

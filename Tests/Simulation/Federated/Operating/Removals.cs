@@ -175,8 +175,16 @@ internal sealed class Removals(World world, Fed fed)
     }
 
     /// <summary>Takes over a topic that was created after the backup of a restored ledger.</summary>
-    private async Task<bool> AdoptAsync() =>
-        world.History.LedgerBeforeRestore?.Topics.GetValueOrDefault(Topic.ClusterName) is { } last
-        && await fed.RunAsync($"topic create {Topic} {SetUp.PlacementOf(world.Plan, last.Home.Name)} --adopt", world.Plan.Home)
+    private async Task<bool> AdoptAsync()
+    {
+        if (world.History.LedgerBeforeRestore?.Topics.GetValueOrDefault(Topic.ClusterName) is not { Home.Name: var home })
+        {
+            return false;
+        }
+
+        // Apache Kafka cannot store this setting, so it was lost with the ledger, like the failover mode.
+        var rpo = Topic.HasRpoZero && world.ClusterIn(home).IsKafka && world.Find(Topic) is null ? " --config rpo.max=0" : "";
+        return await fed.RunAsync($"topic create {Topic} {SetUp.PlacementOf(world.Plan, home)}{rpo} --adopt", world.Plan.Home)
             is 0 or Fed.NotYetEverywhere;
+    }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Federation.Core.Groups;
+using Kernel.Machines;
 
 namespace Federation.Core.ApacheKafka;
 
@@ -16,6 +17,12 @@ public sealed class ImportedCommits
 
     // The cluster's last commit of each group and partition.
     private readonly Dictionary<string, Dictionary<(string Topic, int Partition), GroupCommit>> _stored = new(StringComparer.Ordinal);
+
+    // For a client's commit that copies are to replace: when the first of them has arrived.
+    private readonly Dictionary<(string Group, string Topic, int Partition), Instant> _firstCopies = [];
+
+    /// <summary>All commits that the cluster's log had at this time are noted.</summary>
+    internal Instant NotedUntil { get; set; }
 
     /// <summary>The metadata with which a commit is stored. If the client's own leaves no room, it is left out: without the time, groups could go back.</summary>
     public static string MetadataOf(GroupCommit commit) =>
@@ -36,6 +43,7 @@ public sealed class ImportedCommits
     /// <summary>Takes a commit or a removal that the cluster has stored.</summary>
     public void Note(GroupCommit commit)
     {
+        _firstCopies.Remove((commit.Group, commit.Topic, commit.Partition));
         if (!commit.IsRemoval)
         {
             _stored.TryAdd(commit.Group, []);
@@ -53,10 +61,31 @@ public sealed class ImportedCommits
     /// <summary>Whether a later commit has been noted since this one was decided.</summary>
     internal bool IsReplaced(GroupCommit decided) => StoredFor(decided)?.Order.IsAfter(decided.Order) == true;
 
-    /// <summary>Whether a decision still holds. It does not if a client has committed, and the log has not shown that before.</summary>
+    /// <summary>Whether a decision still holds. It does not if a client may have a commit that the log has not shown before.</summary>
     /// <param name="offset">What the coordinator has now; -1 for no commit.</param>
-    internal bool MayStore(GroupCommit decided, long offset, string? metadata) =>
-        offset < 0 || Read(metadata ?? "").CommittedMs is not null || (StoredFor(decided)?.Offset == offset && !IsReplaced(decided));
+    internal bool MayStore(GroupCommit decided, long offset, string? metadata)
+    {
+        if (offset < 0 || Read(metadata ?? "").CommittedMs is not null)
+        {
+            return true;
+        }
+
+        if (StoredFor(decided) is not { } stored || stored.Offset != offset || IsReplaced(decided))
+        {
+            return false;
+        }
+
+        if (!decided.Order.IsAfter(stored.Order))
+        {
+            return true;
+        }
+
+        // The client may have committed the same offset again. A region with a shorter replica returns that commit with a lower offset,
+        // maybe before the log shows it. Only the first copy waits, because a group that runs elsewhere always has a newer one.
+        var key = (decided.Group, decided.Topic, decided.Partition);
+        _firstCopies.TryAdd(key, decided.ReceivedAt);
+        return _firstCopies[key] <= NotedUntil;
+    }
 
     /// <summary>What to do with another region's commit.</summary>
     /// <param name="end">The end of the local replica; -1 if it is not known.</param>

@@ -136,10 +136,12 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
                 _isCurrent = !isFound && _log.TopicId == Guid.Empty && !_log.IsHidden;
                 while (isFound && !_stop.IsCancellationRequested)
                 {
+                    var began = _options.Clock.Monotonic;
                     (var commits, isFound) = await _log.ReadAsync().ConfigureAwait(false);
                     lock (_gate)
                     {
                         commits.ForEach(_stored.Note);
+                        _stored.NotedUntil = _log.IsAtEnd ? began : _stored.NotedUntil;
                     }
 
                     _isCurrent = _log.IsFinished && !_log.IsHidden;
@@ -235,7 +237,9 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             select _stored.MayStore(commit, present.CommittedOffset, present.Metadata);
         lock (_gate)
         {
-            return verdicts.Contains(false) ? ErrorCode.UnstableOffsetCommit : (ErrorCode)reply.Message.ErrorCode;
+            // All are asked, so that they wait for the log together.
+            List<bool> all = [.. verdicts];
+            return all.Contains(false) ? ErrorCode.UnstableOffsetCommit : (ErrorCode)reply.Message.ErrorCode;
         }
     }
 

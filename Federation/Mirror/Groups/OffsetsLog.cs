@@ -38,6 +38,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     private readonly SortedDictionary<int, ReadPosition> _positions = [];
     private readonly Dictionary<int, long> _newestMs = [];
     private readonly HashSet<int> _finished = [];
+    private readonly HashSet<int> _atEnd = [];
     private readonly KafkaCommitTimes _times = times ?? new();
     private IReadOnlyList<DnsEndPoint> _clusterBrokers = [];
     private Dictionary<int, DnsEndPoint> _leaders = [];
@@ -56,6 +57,9 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
 
     /// <summary>Whether each partition has been read to its end at least once.</summary>
     public bool IsFinished => _finished.Count == _positions.Count;
+
+    /// <summary>Whether the last read has reached the end of each partition with a leader.</summary>
+    public bool IsAtEnd => _leaders.Count > 0 && _atEnd.Count == _leaders.Count;
 
     /// <summary>How far each partition has been read.</summary>
     public IReadOnlyDictionary<int, ReadPosition> Positions => _positions;
@@ -95,6 +99,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     /// </summary>
     public async Task<(List<GroupCommit> Commits, bool IsCurrent)> ReadAsync()
     {
+        _atEnd.Clear();
         var reads = _leaders.GroupBy(leader => leader.Value).Select(broker => ReadAsync(broker.Key, [.. broker.Select(leader => leader.Key)])).ToList();
         var results = await Task.WhenAll(reads).ConfigureAwait(false);
         return ([.. results.SelectMany(result => result.Commits)], HasAllLeaders && Array.TrueForAll(results, result => result.IsCurrent));
@@ -238,6 +243,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
         }
 
         _finished.Add(partition.PartitionIndex);
+        _atEnd.Add(partition.PartitionIndex);
         return new(next, Math.Max(position.ReadUntilMs, newestMs)) { LastEpoch = epoch };
     }
 

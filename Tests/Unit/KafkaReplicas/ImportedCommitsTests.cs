@@ -8,6 +8,31 @@ public sealed class ImportedCommitsTests
     private static readonly GroupCommit Commit = new("demo.billing", "demo.orders", 0, Offset: 50, LeaderEpoch: -1, "own;text", CommittedMs: 1_000);
 
     [Fact]
+    public void A_repeated_commit_that_returns_from_a_shorter_replica_before_the_log_shows_it_does_not_take_the_group_back()
+    {
+        var (commits, repeated) = (new ImportedCommits { NotedUntil = new(10) }, Commit with { CommittedMs = 2_000 });
+        var returned = repeated with { Offset = 0, ReceivedAt = new(20) };
+        commits.Note(Commit);
+        Assert.True(commits.MayStore(Commit, 50, ""));
+        Assert.False(commits.MayStore(returned, 50, ""));
+
+        commits.Note(repeated);
+        commits.NotedUntil = new(30);
+        Assert.False(commits.MayStore(returned, 50, ""));
+        Assert.False(commits.MayStore(returned with { CommittedMs = 3_000, ReceivedAt = new(40) }, 50, ""));
+    }
+
+    [Fact]
+    public void A_group_that_commits_elsewhere_more_often_than_the_log_is_read_gets_its_offset()
+    {
+        var commits = new ImportedCommits { NotedUntil = new(10) };
+        commits.Note(Commit);
+        Assert.False(commits.MayStore(Commit with { Offset = 3, CommittedMs = 2_000, ReceivedAt = new(20) }, 50, ""));
+        commits.NotedUntil = new(30);
+        Assert.True(commits.MayStore(Commit with { Offset = 4, CommittedMs = 3_000, ReceivedAt = new(40) }, 50, ""));
+    }
+
+    [Fact]
     public void A_copy_does_not_replace_a_clients_commit_that_the_log_has_not_shown_yet()
     {
         var (commits, copy) = (new ImportedCommits(), new GroupCommit("demo.g", "demo.orders", 0, 16, -1, "", 2_000));

@@ -77,6 +77,7 @@ internal sealed class BundleJob(World world) : TransactionalJob(world, "app-job"
         var offset = Math.Max(0, await session.Client.CommittedAsync(Group, _input));
         var fetched = await session.Client.FetchAsync(_input.Name, partition: 0, offset, isCommitted: true);
         transaction.Input.AddRange(fetched.Records);
+        Story.Detail($"the bundle's job reads {offset} to {fetched.Next}");
         await WriteAsync(session, transaction, "app-output");
         await WriteAsync(session, transaction, "app-state");
         await session.SendOffsetAsync(Group, _input, fetched);

@@ -182,8 +182,9 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     {
         try
         {
-            await _ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
-            return null;
+            // A node whose ledger is behind may have created the topic a second time, on an empty disk.
+            var reply = await _ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
+            return reply.Error == FederationError.Conflict ? reply.Message : null;
         }
         catch (IOException e)
         {

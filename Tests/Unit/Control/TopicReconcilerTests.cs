@@ -67,6 +67,26 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_topic_that_was_created_a_second_time_before_the_first_id_arrived_is_reported()
+    {
+        var answer = _broker.Answer;
+        _broker.Answer = request =>
+        {
+            if (request.Key == ApiKey.CreateTopics)
+            {
+                _store.Execute(new FederationCommand.NoteHome("demo", "t", OtherId));
+            }
+
+            return answer(request);
+        };
+        Create("t");
+        await using var reconciler = Reconciler();
+        await Wait.UntilAsync(() =>
+            Task.FromResult(reconciler.HomeOf(Topic).Reason?.Contains("has another topic", StringComparison.Ordinal) == true));
+        Assert.False(reconciler.HomeOf(Topic).IsThere);
+    }
+
+    [Fact]
     public async Task A_new_topic_waits_until_the_mirror_of_a_deleted_one_is_gone()
     {
         (_present, _mirroredFrom) = (new(OtherId, 3), "us");

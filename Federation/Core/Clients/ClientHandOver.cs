@@ -22,6 +22,9 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     private const int GroupsAtOnce = 8;
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Two heartbeats. Members that take longer have crashed, or bypass the gateways.</summary>
+    private static readonly TimeSpan ReconnectLimit = TimeSpan.FromSeconds(10);
+
     private readonly long _version = machine.Image.Version;
     private readonly Instant _end = machine.Now + Limit + TimeSpan.FromMilliseconds(routing.Change!.CommitWaitMs);
     private readonly SortedSet<string> _groups = new(StringComparer.Ordinal);
@@ -45,7 +48,7 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     {
         if (!routing.Change!.Skipped.Contains(from.Name))
         {
-            yield return All.One(AwaitGateways());
+            yield return All.One(AwaitGateways().Concat(AwaitPrincipals()));
             yield return new All([AwaitMembers().Concat(AwaitOffsets()), AwaitRecords(), AwaitSharedRecords()]);
         }
 
@@ -63,6 +66,27 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
             }
 
             yield return Wait($"a gateway of {from} has not confirmed the switch");
+        }
+    }
+
+    /// <summary>A gateway that has restarted learns whose groups these are when their members connect again.</summary>
+    private IEnumerable<RegionCall> AwaitPrincipals()
+    {
+        if (GoesThisWay(principal: null))
+        {
+            yield break;
+        }
+
+        List<string> groups = [];
+        yield return Ask(
+            () => new ReadTenantFacts(from, tenant),
+            facts => groups.AddRange(facts.Groups.Keys.Select(static group => QualifiedName.Parse(group).Name)));
+        groups.RemoveAll(group => machine.Image.BundleOfId(tenant, group) is not null);
+        var end = machine.Now + ReconnectLimit;
+        while (machine.Now < end && groups.Except(_clients.Applications.SelectMany(static client => client.Groups)).Any())
+        {
+            yield return new Pause(Poll);
+            yield return All.One(AwaitGateways());
         }
     }
 

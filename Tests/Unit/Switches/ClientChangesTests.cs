@@ -80,6 +80,21 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_switch_of_one_principal_waits_for_its_group_although_a_restarted_gateway_has_forgotten_it()
+    {
+        var known = _clients[0];
+        (_clients[0], _groups["demo.g"], _behind) = (new("eu", known.Client with { Groups = [], ReadTopics = [] }), true, "offset");
+        Ask(new ClientWish.Switch("shop", "eu", "us"));
+        _clients[0] = known;
+        _groups.Clear();
+        Run(15);
+        Assert.Equal("eu", Serving);
+        _behind = null;
+        Run(3);
+        Assert.Equal("us", Serving);
+    }
+
+    [Fact]
     public void The_groups_of_other_principals_keep_running()
     {
         _clients.Add(ClientRoutesTests.Client("billing", "eu", "other"));

@@ -61,6 +61,10 @@ public sealed class ImportedCommits
     /// <summary>Whether a later commit has been noted since this one was decided.</summary>
     internal bool IsReplaced(GroupCommit decided) => StoredFor(decided)?.Order.IsAfter(decided.Order) == true;
 
+    /// <summary>Whether a commit is from before a failover, and the group has read the new home's records since.</summary>
+    /// <param name="highest">See <see cref="CommitRules.HighestOffset"/>.</param>
+    internal bool IsOvertaken(GroupCommit commit, long highest) => StoredFor(commit)?.Offset > highest;
+
     /// <summary>Whether a decision still holds. It does not if a client may have a commit that the log has not shown before.</summary>
     /// <param name="offset">What the coordinator has now; -1 for no commit.</param>
     internal bool MayStore(GroupCommit decided, long offset, string? metadata)

@@ -163,7 +163,13 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
         List<(GroupCommit Commit, GroupCommit? Store, bool IsPending)> decided;
         lock (_gate)
         {
-            decided = [.. group.Select(commit => _stored.Decide(commit, ends.GetValueOrDefault((commit.Topic, commit.Partition), -1)) is var (store, isPending) ? (commit, store, isPending) : default)];
+            decided =
+            [
+                .. from commit in @group
+                   where !_stored.IsOvertaken(commit, CommitRules.HighestOffset(commit, _options.View.Image))
+                   let decision = _stored.Decide(commit, ends.GetValueOrDefault((commit.Topic, commit.Partition), -1))
+                   select (commit, decision.Store, decision.IsPending),
+            ];
         }
 
         return await CommitAsync(group.Key, [.. decided.Select(static one => one.Store).OfType<GroupCommit>()]).ConfigureAwait(false) switch

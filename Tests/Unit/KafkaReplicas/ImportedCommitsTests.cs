@@ -8,6 +8,17 @@ public sealed class ImportedCommitsTests
     private static readonly GroupCommit Commit = new("demo.billing", "demo.orders", 0, Offset: 50, LeaderEpoch: -1, "own;text", CommittedMs: 1_000);
 
     [Fact]
+    public void A_commit_from_before_a_failover_does_not_replace_an_offset_in_the_new_homes_records_whatever_its_time_is()
+    {
+        var (commits, earlier) = (new ImportedCommits(), Commit with { Offset = 7, CommittedMs = 9_000, FencingEpoch = 1 });
+        Assert.False(commits.IsOvertaken(earlier, highest: 7));
+        commits.Note(Commit with { Offset = 7 });
+        Assert.False(commits.IsOvertaken(earlier, highest: 7));
+        commits.Note(Commit);
+        Assert.True(commits.IsOvertaken(earlier, highest: 7));
+    }
+
+    [Fact]
     public void A_repeated_commit_that_returns_from_a_shorter_replica_before_the_log_shows_it_does_not_take_the_group_back()
     {
         var (commits, repeated) = (new ImportedCommits { NotedUntil = new(10) }, Commit with { CommittedMs = 2_000 });

@@ -179,6 +179,9 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                     _options.Logger.LogInformation("the cluster has lost committed offsets of {Region}; they are copied again", _source);
                     return;
                 }
+
+                await AskClusterAsync(async () => progress.Forget((await _saved.TakeDeletedAsync().ConfigureAwait(false)).Contains))
+                    .ConfigureAwait(false);
             }
 
             if (saves)

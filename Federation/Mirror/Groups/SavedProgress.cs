@@ -23,6 +23,7 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
     private const short FirstFetchWithSeveralGroups = 8;
 
     private readonly string _group = InternalGroups.FollowerOf(source);
+    private readonly HashSet<string> _topics = new(StringComparer.Ordinal);
     private bool _isCoordinatorKnown;
 
     // A position of the last save. A disk from before it has a lower one.
@@ -33,6 +34,7 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
     {
         // Looking for the coordinator would create the topic.
         _mark = null;
+        _topics.Clear();
         var metadata = await cluster.MetadataAsync([LogName], CancellationToken.None).ConfigureAwait(false);
         if (metadata.Topics[0].ErrorCode == (short)ErrorCode.UnknownTopicOrPartition)
         {
@@ -49,6 +51,7 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
         }
 
         _mark = (positions[0].PartitionIndex, positions[0].CommittedOffset);
+        _topics.UnionWith(saved.Topics.Select(static topic => topic.Name).Except([LogName]));
         return new(
             logId,
             positions.Where(partition => Parse(partition.Metadata).LogId == logId)
@@ -70,6 +73,20 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
         var saved = await FetchAsync(new() { GroupId = _group, Topics = [new() { Name = LogName, PartitionIndexes = [partition] }] })
             .ConfigureAwait(false);
         return saved.Topics is [{ Partitions: [{ ErrorCode: 0 } position] }] && position.CommittedOffset < offset;
+    }
+
+    /// <summary>Returns, once, the saved topics that were deleted here with their offsets, such as a diverged mirror.</summary>
+    public async Task<HashSet<string>> TakeDeletedAsync()
+    {
+        if (_topics.Count == 0)
+        {
+            return [];
+        }
+
+        var saved = await FetchAsync(new() { GroupId = _group, Topics = null }).ConfigureAwait(false);
+        HashSet<string> deleted = [.. _topics.Except(saved.Topics.Select(static topic => topic.Name))];
+        _topics.ExceptWith(deleted);
+        return deleted;
     }
 
     /// <summary>Returns the topics that were saved. Those that do not exist in this cluster yet cannot be saved.</summary>
@@ -110,7 +127,10 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
             _mark = (first.PartitionIndex, checkpoint.Positions.First(position => position.Key == first.PartitionIndex).Value.Offset);
         }
 
-        return [.. reply.Message.Topics.Where(topic => topic.Name != LogName && topic.Partitions[0].ErrorCode == 0).Select(topic => topic.Name)];
+        var topics = reply.Message.Topics.FindAll(static topic => topic.Name != LogName && topic.Partitions[0].ErrorCode == 0)
+            .ConvertAll(static topic => topic.Name);
+        _topics.UnionWith(topics);
+        return topics;
     }
 
     private async Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchAsync(OffsetFetchRequest.OffsetFetchRequestGroup group)

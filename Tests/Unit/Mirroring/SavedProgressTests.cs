@@ -1,0 +1,48 @@
+using Federation.Mirror.Groups;
+using Protocol.Transport.Clusters;
+using Protocol.Wire.Messages;
+using Tests.Unit.Gateway;
+
+namespace Tests.Unit.Mirroring;
+
+public sealed class SavedProgressTests
+{
+    [Fact]
+    public async Task A_mirror_that_was_deleted_with_its_offsets_is_reported_once()
+    {
+        await using var broker = new FakeBroker();
+        List<string> present = ["demo.orders", "demo.notes"];
+        broker.Answer = received => new(received.Message switch
+        {
+            FindCoordinatorRequest find => new FindCoordinatorResponse
+            {
+                Host = "127.0.0.1",
+                Port = broker.EndPoint.Port,
+                Coordinators = [.. find.CoordinatorKeys.Select(key =>
+                    new FindCoordinatorResponse.Coordinator { Key = key, Host = "127.0.0.1", Port = broker.EndPoint.Port })],
+            },
+            OffsetCommitRequest => new OffsetCommitResponse
+            {
+                Topics = present.ConvertAll(
+                    static name => new OffsetCommitResponse.OffsetCommitResponseTopic { Name = name, Partitions = [new()] }),
+            },
+            OffsetFetchRequest => Fetched(present),
+            _ => broker.DefaultMetadata(),
+        });
+        await using var client = new ClusterClient(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
+        var saved = new SavedProgress(client, "us");
+        await saved.SaveAsync(new(Guid.AllBitsSet, [], present, TakenAt: default));
+        Assert.Empty(await saved.TakeDeletedAsync());
+
+        present.Remove("demo.orders");
+        Assert.Equal("demo.orders", Assert.Single(await saved.TakeDeletedAsync()));
+        Assert.Empty(await saved.TakeDeletedAsync());
+    }
+
+    private static OffsetFetchResponse Fetched(List<string> topics)
+    {
+        var answer = new OffsetFetchResponse { Groups = [new()] };
+        topics.ForEach(name => answer.Groups[0].Topics.Add(new() { Name = name, Partitions = [new()] }));
+        return answer;
+    }
+}

@@ -14,6 +14,20 @@ internal static class CommittedEpochs
     /// <summary>Whether the epochs that clients see in a region mean nothing in the home of a bundle's commit log.</summary>
     public static bool Differ(FederatedTopic? log, RegionId region) => log is not null && log.Home != region && log.IsOnKafka(region);
 
+    /// <summary>
+    /// For a region in which the tenant has moved: records that came from Apache Kafka keep its low epochs. Until the region has truncated
+    /// its replica after a failover, the home still gets them, and refuses the transaction.
+    /// </summary>
+    public static void RemoveCopied(TxnOffsetCommitRequest commit, FederatedTopic? log, RegionId region)
+    {
+        if (log is { IsRebuilt: true } && log.Home != region && !log.IsCutDue(region))
+        {
+            commit.Topics.SelectMany(static topic => topic.Partitions)
+                .Where(static partition => partition.CommittedLeaderEpoch < HomeEpochs.FirstLeaderEpochOf(1))
+                .ToList().ForEach(static partition => partition.CommittedLeaderEpoch = -1);
+        }
+    }
+
     public static void Remove(OffsetCommitRequest commit) =>
         commit.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.CommittedLeaderEpoch = -1));
 

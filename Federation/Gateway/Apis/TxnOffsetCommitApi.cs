@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Transport;
@@ -55,6 +56,11 @@ internal sealed class TxnOffsetCommitApi : CoordinatorApi<TxnOffsetCommitRequest
         if (BundleRoutes.HasOtherEpochs(r, request.GroupId))
         {
             CommittedEpochs.Remove(request);
+        }
+        else if (BundleRoutes.OfId(r, request.GroupId) is { } bundle && r.Connection.Image is { } image
+            && image.MovesOf(r.Tenant.View.Region, r.Tenant.Names.Tenant.Name) is not null)
+        {
+            CommittedEpochs.RemoveCopied(request, image.Topics.GetValueOrDefault(bundle.LogClusterName), r.Tenant.View.Region);
         }
 
         r.Connection.NoteUse(UseKind.Commit, request.GroupId);

@@ -22,6 +22,19 @@ public sealed class CommittedEpochsTests
         Assert.Equal(differs, CommittedEpochs.Differ(log, new(region)));
     }
 
+    [Theory]
+    [InlineData("us", true, 3, -1)]
+    [InlineData("us", true, 131_072, 131_072)]
+    [InlineData("us", false, 3, 3)]
+    [InlineData("eu", true, 3, 3)]
+    public void The_home_gets_no_epoch_that_a_mirror_has_brought_from_Apache_Kafka(string region, bool isRebuilt, int read, int sent)
+    {
+        var log = new FederatedTopic(new("demo"), "log", 1, new("eu"), [new("us")], 2, ImmutableSortedDictionary<string, string>.Empty);
+        var commit = new TxnOffsetCommitRequest { Topics = [new() { Partitions = [new() { CommittedLeaderEpoch = read }] }] };
+        CommittedEpochs.RemoveCopied(commit, log with { IsRebuilt = isRebuilt }, new(region));
+        Assert.Equal(sent, commit.Topics[0].Partitions[0].CommittedLeaderEpoch);
+    }
+
     [Fact]
     public void Groups_outside_the_bundle_keep_their_epochs()
     {

@@ -29,7 +29,7 @@ internal sealed class RecordChecks(World world, Round round)
 
             // If only its commit marker is in the fork, the topic has the record as an aborted one.
             var isKept = inForks.Contains(write.Id) || world.History.Saved.Contains(write.Id) || uncommitted.Has(write)
-                || await IsAbortedInMirrorAsync(write);
+                || IsReplacedInFork(write, inForks) || await IsAbortedInMirrorAsync(write);
             Invariant.Require("N7", isKept, $"{write} is neither in its topic nor in a fork, although no fault has destroyed it");
             Invariant.Require(write.Topic.HasRpoZero ? "N10" : "N4", round.MayFork(write), $"{write} is not at its offset in the home");
             world.Story.Count("records excused: in a fork");
@@ -68,6 +68,11 @@ internal sealed class RecordChecks(World world, Round round)
         round.Has(Fault.OldDisks) || round.LosesDisksOf(round.RemovedRegion)
             || world.Find(write.Topic) is not { } topic || LossRules.Open(topic).Any(),
         $"{write} is lost without an open report");
+
+    /// <summary>A home compacts what its mirrors have. If a mirror then loses its disk, the fork has only the key's later record.</summary>
+    private bool IsReplacedInFork(Write write, IEnumerable<int> inForks) => write.Topic.IsCompacted && round.LosesDisks
+        && inForks.Select(id => world.History.Writes[id]).Any(later => later.IsAcknowledged && later.Offset > write.Offset
+            && (later.Topic, later.Partition, later.Key) == (write.Topic, write.Partition, write.Key));
 
     /// <summary>Apache Kafka gets no aborted records. So after a later move to it, only our brokers have them.</summary>
     private async Task<bool> IsAbortedInMirrorAsync(Write write)

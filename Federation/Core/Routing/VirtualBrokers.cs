@@ -125,6 +125,7 @@ public sealed class VirtualBrokers
 
         if (answer.Brokers.Count == 0)
         {
+            answer.ControllerId = -1;
             return;
         }
 

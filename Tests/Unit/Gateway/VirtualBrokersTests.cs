@@ -6,6 +6,14 @@ namespace Tests.Unit.Gateway;
 public class VirtualBrokersTests
 {
     [Fact]
+    public void An_answer_without_brokers_does_not_name_the_real_controller()
+    {
+        var answer = new MetadataResponse { ControllerId = 7 };
+        Of("acme", 1).Spread(answer);
+        Assert.Equal(-1, answer.ControllerId);
+    }
+
+    [Fact]
     public void A_gateway_that_leaves_moves_only_its_own_partitions_and_groups()
     {
         var (all, rest) = (Of("acme", 1, 2, 1001), Of("acme", 1, 2));

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Federation.Core.ApacheKafka;
 using Federation.Core.ClusterCalls;
 using Federation.Core.RegionControl;
 using Federation.Core.Verification;
@@ -20,6 +21,9 @@ internal sealed class PrefixCheck(
 {
     private const int TailOffsets = 1_000;
     private const short ListOffsetsVersion = 7;
+
+    // Transaction markers look like gaps too. Each pass is much shorter than the one before.
+    private const int MaxLaterPasses = 8;
 
     private readonly TopicLogs _sourceLogs = new(machine, source.Topic.Name);
     private readonly TopicLogs _oldLogs = new(machine, old.Topic.Name);
@@ -133,19 +137,33 @@ internal sealed class PrefixCheck(
             }
         }
 
-        while (WhyNot is null && keys.OpenKeys > 0 && next < log.Stable)
-        {
-            yield return Read(isOld: false, partition, next, log.Stable, (later, to) =>
-            {
-                keys.AddLater(later);
-                next = to;
-            });
-        }
-
+        yield return All.One(WhyNot is null ? ReadLater(partition, next, keys) : []);
         WhyNot ??= keys.FirstOpen is { Kind: DifferenceKind.MissingInHome } stale
             ? $"has {keys.OpenKeys} or more keys that the tenant has deleted, the first at offset {stale.Offset}, and their tombstones "
                 + "are gone. The topic can be continued after a client has deleted these keys again"
             : Describe(keys.FirstOpen);
+    }
+
+    /// <summary>
+    /// Looks for the open keys in the tenant's later records. Meanwhile, compaction may remove these for even later ones. So this also
+    /// reads what has been written since, until no offset in that is missing.
+    /// </summary>
+    private IEnumerable<RegionCall> ReadLater(int partition, long next, KeyComparison keys)
+    {
+        for (var (pass, hasGaps) = (0, true); keys.OpenKeys > 0 && hasGaps && pass < MaxLaterPasses; pass++)
+        {
+            var end = next;
+            yield return All.One(_sourceLogs.ReadOffset(partition, LogPlace.Stable, at => end = at)) with { Cluster = source.Cluster };
+            hasGaps = false;
+            while (keys.OpenKeys > 0 && next < end)
+            {
+                yield return Read(isOld: false, partition, next, end, (later, to) =>
+                {
+                    keys.AddLater(later);
+                    (hasGaps, next) = (hasGaps || later.Count < to - next, to);
+                });
+            }
+        }
     }
 
     private static string? Describe(LogDifference? difference) =>

@@ -33,6 +33,18 @@ public sealed class OldTopicReviewTests
     }
 
     [Fact]
+    public void A_key_that_is_written_again_and_compacted_during_the_check_is_not_deleted()
+    {
+        Fill(_old, "compact", 1, 2, 3);
+        Fill(_source, "compact", 0, 2, 3, 8, 4);
+        Assert.True(IsPrefix(hasFailedOver: false, meanwhile: () =>
+        {
+            _source.Topics[Topic].Logs[0].Produce(ModelLog.BatchOf([(15, 1)], new()));
+            _source.Topics[Topic].Logs[0].Entries.RemoveAll(static entry => entry.Value == 8);
+        }));
+    }
+
+    [Fact]
     public void A_topic_that_was_deleted_or_created_again_or_has_lost_its_start_is_outdated()
     {
         var entry = Entry(Fill(_old, "delete", 1, 2, 3), Fill(_source, "delete", 1, 2, 3));
@@ -82,13 +94,14 @@ public sealed class OldTopicReviewTests
         return topic.Id;
     }
 
-    private bool IsPrefix(bool hasFailedOver)
+    private bool IsPrefix(bool hasFailedOver, Action? meanwhile = null)
     {
         var check = new PrefixCheck(_driver.Machine, ("eu", Read("eu").Topics[Topic]), ("eu-2", Read("eu-2").Topics[Topic]))
         {
             MaxOpenKeys = 1,
             HasFailedOver = hasFailedOver,
         };
+        meanwhile?.Invoke();
         Run(RegionCall.All.One(check.Run()));
         return check.WhyNot is null;
     }

@@ -63,8 +63,15 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
     }
 
     private static IProducer<string, string> Producer(string bootstrap, string? transactionalId = null, CompressionType compression = CompressionType.None) =>
-        new ProducerBuilder<string, string>(new ProducerConfig(CheckedLoad.Client(bootstrap)) { EnableIdempotence = true, TransactionalId = transactionalId, CompressionType = compression })
-            .SetLogHandler(static (_, _) => { }).Build();
+        new ProducerBuilder<string, string>(new ProducerConfig(CheckedLoad.Client(bootstrap))
+        {
+            EnableIdempotence = true,
+            TransactionalId = transactionalId,
+            CompressionType = compression,
+
+            // A transaction stays open while mirrors are filled. After the default of a minute, Kafka would abort it.
+            TransactionTimeoutMs = (int)StepLimit.TotalMilliseconds,
+        }).SetLogHandler(static (_, _) => { }).Build();
 
     private static IConsumer<string, string> Consumer(string bootstrap) => new ConsumerBuilder<string, string>(
         new ConsumerConfig(CheckedLoad.Client(bootstrap)) { GroupId = "billing", EnableAutoCommit = false, EnablePartitionEof = true }).SetLogHandler(static (_, _) => { }).Build();

@@ -124,14 +124,18 @@ public sealed class SharedCopyTests
         Read("eu", "staying", await WriteAsync("moved", "eu", isTransaction: true));
     }
 
-    /// <summary>Two groups read records in eu that us never gets. One continues in us, and the other one when eu is back.</summary>
+    /// <summary>
+    /// Two groups read records in eu that us never gets. One continues in us, and the other one when eu is back. So does a consumer that
+    /// keeps running with its own position.
+    /// </summary>
     private async Task FailOverAsync(bool losesDisk)
     {
         var eu = _federation["eu"][1];
+        TopicPartitionOffset committed;
         using (IConsumer<Null, string> here = Consumer(_reader, "eu", "leaving"), there = Consumer(_reader, "us", "leaving"))
         {
             using var staying = Consumer(_reader, "eu", "staying");
-            var committed = staying.Committed([new("input", 0)], Limit)[0];
+            committed = staying.Committed([new("input", 0)], Limit)[0];
             here.Commit([committed]);
             await Wait.UntilClientSeesAsync(
                 () => there.Committed([new("input", 0)], Limit)[0].Offset == committed.Offset, Limit, () => _federation.Output);
@@ -139,6 +143,9 @@ public sealed class SharedCopyTests
 
         eu.Network!.Cut();
         var lost = await WriteAsync("lost", "eu");
+        using var running = Consumer(_reader, "eu", "running");
+        running.Assign(new TopicPartitionOffset("input", 0, committed.Offset));
+        Assert.Equal(lost, Take(running, lost.Length));
         Read("eu", "staying", lost);
         Read("eu", "leaving", lost);
         await eu.KillAsync();
@@ -154,6 +161,7 @@ public sealed class SharedCopyTests
 
         await eu.StartAsync();
         Read("eu", "staying", written);
+        Assert.Equal(written, Take(running, written.Length));
     }
 
     /// <summary>The reader's consumer stays connected.</summary>

@@ -1,3 +1,4 @@
+using Federation.Core.Grants;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
@@ -16,13 +17,20 @@ internal static class ClientEpochs
     private const long UnknownShift = 1 << 24;
 
     /// <summary>The tenants of a ledger from a backup. A switch that it has caught has long ended.</summary>
-    public static TenantDirectory AfterRestore(FederationImage image) =>
-        image.Tenants.Tenants.Values.Where(static account => account.Clients is not null).Aggregate(image.Tenants, (tenants, account) =>
+    public static TenantDirectory AfterRestore(FederationImage image)
+    {
+        // The replacement of a copy raises its readers' epochs without any rule.
+        var readers = image.SharedCopies.Values.Where(static copy => copy.IsOnKafka).SelectMany(copy => image.GrantsOf(copy.Topic))
+            .Select(static grant => grant.Reader).ToHashSet();
+        var shifted = image.Tenants.Tenants.Where(one => one.Value.Clients is not null || readers.Contains(one.Key));
+        return shifted.Aggregate(image.Tenants, (tenants, tenant) =>
         {
-            var shift = account.Clients!.Shifts.Select(static one => one.Shift).DefaultIfEmpty().Max() + UnknownShift;
+            var routing = ClientRouting.Of(image, tenant.Key);
+            var shift = routing.Shifts.Select(static one => one.Shift).DefaultIfEmpty().Max() + UnknownShift;
             var shifts = image.Regions.Keys.Select(region => new RegionShift(region, shift));
-            return tenants.With(account with { Clients = account.Clients with { Change = null, Shifts = [.. shifts] } });
+            return tenants.With(tenant.Value with { Clients = routing with { Change = null, Shifts = [.. shifts] } });
         });
+    }
 
     /// <summary>The shift with which a region shows higher epochs than the one from which its clients come can have shown.</summary>
     /// <param name="lowest">The lowest leader epoch of each topic in the new region, by its name there; null if they are not known.</param>

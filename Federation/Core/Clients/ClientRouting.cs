@@ -10,6 +10,9 @@ public sealed record ClientChange(ClientRoutes Next, long CommitWaitMs, Immutabl
 {
     /// <summary>What the leaving clients read when the change began. Gateways that restart meanwhile do not know it.</summary>
     public IReadOnlyList<ClientUse>? Uses { get; init; }
+
+    /// <summary>When it began, an old region had yet to truncate a topic. The leaving clients may not notice when it does.</summary>
+    public bool HidesTruncation { get; init; }
 }
 
 /// <summary>A group or a topic of clients that go from one region to another.</summary>
@@ -47,6 +50,11 @@ public sealed record ClientRouting(long Number, ClientRoutes Routes, ImmutableAr
     internal static ClientRouting Of(FederationImage image, string tenant) => image.Tenants.Find(tenant)?.Clients ?? None;
 
     internal long ShiftOf(string region) => Shifts.FirstOrDefault(shift => shift.Region == region)?.Shift ?? 0;
+
+    internal ClientRouting Raise(IEnumerable<RegionShift> shifts) => this with
+    {
+        Shifts = [.. Shifts.Concat(shifts).GroupBy(static one => one.Region, static (_, same) => same.MaxBy(one => one.Shift)!)],
+    };
 
     /// <summary>Whether a region serves a principal now, but not after the change that runs.</summary>
     internal bool IsLeaving(string? principal, string region) =>

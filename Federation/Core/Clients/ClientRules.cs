@@ -41,13 +41,19 @@ internal static class ClientRules
 
         var after = command switch
         {
-            FederationCommand.ChangeClients begin =>
-                routing with { Number = routing.Number + 1, Change = begin.Change, Failure = null, Removed = null },
+            FederationCommand.ChangeClients begin => routing with
+            {
+                Number = routing.Number + 1,
+                Change = begin.Change with { HidesTruncation = HidesTruncation(image, command.Tenant, begin.Change) },
+                Failure = null,
+                Removed = null,
+            },
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
             FederationCommand.EndClientChange end => Changed(routing, routing.Change!.Next, end.Shifts, now) with
             {
                 // After a change that moves no client, those that still arrive are from the loss.
-                IsAfterLoss = MayHaveReadLostRecords(image, command.Tenant, routing.Change)
+                IsAfterLoss = routing.Change is { Skipped.IsEmpty: false } or { HidesTruncation: true }
+                    || HidesTruncation(image, command.Tenant, routing.Change)
                     || (end.Shifts is [] && routing is { IsRecent: true, IsAfterLoss: true }),
                 Removed = end.Removed,
             },
@@ -92,9 +98,8 @@ internal static class ClientRules
         _ => null,
     };
 
-    private static bool MayHaveReadLostRecords(FederationImage image, string tenant, ClientChange change) =>
-        !change.Skipped.IsEmpty || (change.Uses ?? []).Any(use =>
-            !use.IsGroup && ClientEpochs.HidesTruncation(image.TopicReadAs(tenant, use.Name), new(use.From), new(use.To)));
+    private static bool HidesTruncation(FederationImage image, string tenant, ClientChange change) => (change.Uses ?? []).Any(use =>
+        !use.IsGroup && ClientEpochs.HidesTruncation(image.TopicReadAs(tenant, use.Name), new(use.From), new(use.To)));
 
     /// <summary>A failover moves no clients of another tenant. But their positions in a shared topic may be beyond its new end.</summary>
     private static IEnumerable<FederationRecord> OfReaders(FederationImage image, Decision decision) =>
@@ -149,14 +154,8 @@ internal static class ClientRules
         return routes.Switches.Any(rule => rule.IsReturn && rule.To == lost) ? lasting : routes;
     }
 
-    private static ClientRouting Changed(ClientRouting routing, ClientRoutes next, IEnumerable<RegionShift> shifts, Now now) => routing with
-    {
-        Routes = next,
-        Change = null,
-        Shifts = [.. routing.Shifts.Concat(shifts).GroupBy(static one => one.Region, static (_, same) => same.MaxBy(one => one.Shift)!)],
-        ChangedMs = now.WallMs,
-        IsRecent = true,
-    };
+    private static ClientRouting Changed(ClientRouting routing, ClientRoutes next, IEnumerable<RegionShift> shifts, Now now) =>
+        routing.Raise(shifts) with { Routes = next, Change = null, ChangedMs = now.WallMs, IsRecent = true };
 
     private static string? WhyInvalid(FederationImage image, string tenant, ClientChange change)
     {

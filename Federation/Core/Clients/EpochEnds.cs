@@ -1,3 +1,4 @@
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Protocol.Wire;
@@ -14,6 +15,9 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     /// <summary>The end with which a consumer keeps its position.</summary>
     public const long NotTruncated = long.MaxValue;
 
+    /// <summary>The replacement of the consumer's copy, while gateways show it.</summary>
+    public ReplacedCopy? Replaced { get; init; }
+
     /// <summary>
     /// Whether no switch has brought consumers from a log with other epochs. The ledger must not answer for the cluster then: a planned
     /// switch would hide the truncation of a failover just before it.
@@ -24,26 +28,31 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     /// <summary>After a loss, nothing has waited for the mirrors.</summary>
     private bool MayLag => routing is { IsRecent: true, IsAfterLoss: true } && (topic.Home != region || topic.IsCutDue(region));
 
-    /// <summary>Corrects a successful answer of the region's cluster.</summary>
+    /// <summary>Corrects a successful answer of the region's cluster. Returns whether the ledger has decided the end.</summary>
     /// <param name="asked">The epoch that the consumer has named.</param>
-    public void Correct(EpochEndOffset answer, int asked)
+    public bool Correct(EpochEndOffset answer, int asked)
     {
-        if (FromLedger(answer.Partition, asked, answer.LeaderEpoch) is { } end)
+        long?[] ends = [FromLedger(answer.Partition, asked, answer.LeaderEpoch), Replaced?.EndOf(answer.Partition, asked)];
+        if (ends.Min() is { } end)
         {
             (answer.LeaderEpoch, answer.EndOffset) = (Math.Max(0, answer.LeaderEpoch), end);
+            return true;
         }
-        else if (answer.EndOffset < 0 && MayLag)
+
+        if (answer.EndOffset < 0 && MayLag)
         {
             // The consumer has to wait. Its position would be out of range, and it would skip records.
             answer.ErrorCode = (short)ErrorCode.OffsetNotAvailable;
         }
+
+        return false;
     }
 
     /// <summary>Null if the cluster's answer holds.</summary>
     /// <param name="found">The epoch that the cluster has found for the consumer's.</param>
     private long? FromLedger(int partition, int asked, int found) =>
         !ClientEpochs.HasForeignEpochs(topic) || HasOnlyOwnEpochs ? null
-        : asked == FailoverEpochs.Of(topic, region) || HasEndedAsPlanned(found) ? NotTruncated
+        : (FailoverEpochs.Includes(asked) && asked >= FailoverEpochs.Of(topic, region)) || HasEndedAsPlanned(found) ? NotTruncated
         : !routing.IsRecent ? null
         : routing.IsAfterLoss ? AfterLoss(partition, found)
         : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked)

@@ -41,20 +41,31 @@ internal sealed class FailoverEpochs
     /// <summary>The epoch for a topic's last failover; null if it has had none, or the region's log may still differ.</summary>
     public static int? Of(FederatedTopic? topic, RegionId region) =>
         topic is { LastFailover: > 0 } && !topic.IsCutDue(region) && ClientEpochs.HasForeignEpochs(topic)
-        && HomeEpochs.FirstLeaderEpochOf(topic.LastFailover) + Middle is var epoch
-        && epoch < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover + 1) ? epoch : null;
+        && Of(topic.LastFailover) is var epoch && epoch < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover + 1) ? epoch : null;
 
-    /// <summary>Changes the epochs of fetched batches. Checksums do not cover them.</summary>
+    /// <summary>The epoch that names a fencing epoch.</summary>
+    public static int Of(long fencingEpoch) => HomeEpochs.FirstLeaderEpochOf(fencingEpoch) + Middle;
+
+    /// <summary>Gives fetched batches the epoch of their topic's failover.</summary>
     /// <param name="topic">The cluster's name, or its id.</param>
     /// <param name="shift">What the client's metadata adds to epochs. The Java client would wait for a leader with a higher one.</param>
     public void Apply((string Name, Guid Id) topic, int shift, Span<byte> batches)
     {
         var isKnown = topic.Id == Guid.Empty ? _byName.TryGetValue(topic.Name, out var epoch) : _byId.TryGetValue(topic.Id, out epoch);
+        if (isKnown && epoch <= shift)
+        {
+            Raise(batches, epoch);
+        }
+    }
+
+    /// <summary>Raises the epochs of batches. Checksums do not cover them.</summary>
+    public static void Raise(Span<byte> batches, int epoch)
+    {
         var walk = new RecordBatchReader(batches);
-        while (isKnown && epoch <= shift && walk.MoveNext())
+        while (walk.MoveNext())
         {
             // Older formats have their checksum in that place.
-            if (walk.Header.Magic == RecordBatchHeader.CurrentMagic)
+            if (walk.Header.Magic == RecordBatchHeader.CurrentMagic && walk.Header.PartitionLeaderEpoch < epoch)
             {
                 RecordBatch.PatchOffsets(batches[walk.PositionBytes..], walk.Header.BaseOffset, epoch);
             }

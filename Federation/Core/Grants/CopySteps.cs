@@ -90,7 +90,7 @@ internal sealed class CopySteps(RegionMachine machine, SharedCopy copy)
     public IEnumerable<RegionCall> Open()
     {
         yield return All.One(SavedOffsets.Restore(_copy));
-        yield return Note(_copy with { State = Ready });
+        yield return Note(ReplacedCopy.Open(_copy, machine.WallMs));
     }
 
     /// <summary>Deletes the copy. Unless the topic was deleted, it first checks that another place has the records (rule N7).</summary>
@@ -195,7 +195,7 @@ internal sealed class CopySteps(RegionMachine machine, SharedCopy copy)
             yield return Note(_copy, offsets: some);
         }
 
-        yield return Note(_copy with { State = Deleting });
+        yield return Note(ReplacedCopy.Begin(_copy, Topic, machine.Region, ranges, machine.WallMs));
     }
 
     /// <summary>Always fails, because the step has to begin again in the new epoch.</summary>

@@ -30,9 +30,10 @@ internal static class SharedCopyRules
             return Refuse(FederationError.Conflict, $"the move of tenant {note.Tenant} uses the copy");
         }
 
+        var raised = copy.Cut?.FencingEpoch > (known?.Cut?.FencingEpoch ?? 0) ? ReplacedCopy.Of(copy)!.RaiseEpochs(image, copy) : [];
         return copy.Offsets.Length > MaxOffsetsPerNote || copy.Offsets.Length + known?.Offsets.Length > MaxOffsets
             ? Refuse(FederationError.Invalid, $"the control ledger keeps at most {MaxOffsets} offsets for a copy")
-            : Accept(new FederationRecord.SharedCopyNoted(note.Tenant, note.Region.Name, copy, note.IsDeleted));
+            : Accept([new FederationRecord.SharedCopyNoted(note.Tenant, note.Region.Name, copy, note.IsDeleted), .. raised]);
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.SharedCopyNoted noted)

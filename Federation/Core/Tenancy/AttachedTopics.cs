@@ -21,6 +21,9 @@ internal sealed record AttachedTopic(string Alias, string ClusterName, Guid Clus
 
     /// <summary>The cluster's replica is not ready. Members keep their partitions, and clients retry their requests.</summary>
     public bool IsPaused { get; init; }
+
+    /// <summary>The last replacement of the cluster's copy; null if there was none.</summary>
+    public ReplacedCopy? Replaced { get; init; }
 }
 
 /// <summary>The topics that a tenant has attached, in one region. Immutable.</summary>
@@ -64,7 +67,11 @@ internal sealed class AttachedTopics
             var topic = image.Serves(grant, region) ? image.Topics.GetValueOrDefault(grant.ClusterName) : null;
             var id = topic is null ? null : image.IdOn(topic, region, cluster);
             var isPaused = topic is not null && !image.IsReadableOn(topic, region, cluster);
-            topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null) { IsPaused = isPaused });
+            topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null)
+            {
+                IsPaused = isPaused,
+                Replaced = ReplacedCopy.Of(image.CopyOn(cluster, grant.ClusterName)),
+            });
         }
 
         return topics.Count == 0 ? None : new(topics);

@@ -32,6 +32,15 @@ public static class MovedEpochs
         }
     }
 
+    /// <summary>A consumer's last record may have had its epoch on another cluster. It must not take that for a truncation.</summary>
+    internal static void KeepPosition(Arrival arrival, OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset end)
+    {
+        if (arrival.EpochShift > 0 && end.ErrorCode == (short)ErrorCode.None && (arrival.IsOnKafka || end.EndOffset < 0))
+        {
+            (end.LeaderEpoch, end.EndOffset) = (Math.Max(0, end.LeaderEpoch), EpochEnds.NotTruncated);
+        }
+    }
+
     private static void Lower(Arrival arrival, IWireMessage request)
     {
         int Own(int epoch) => epoch is < 0 or int.MaxValue ? -1 : Math.Max(0, epoch - arrival.EpochShift);
@@ -82,12 +91,7 @@ public static class MovedEpochs
                 described.Topics.ForEach(topic => topic.Partitions.ForEach(partition => partition.LeaderEpoch = Shown(partition.LeaderEpoch)));
                 break;
             case OffsetForLeaderEpochResponse ends:
-                // The consumer's last record may have had its epoch on another cluster. It must not take that for a truncation, and go back or reset its position.
-                foreach (var end in ends.Topics.SelectMany(static topic => topic.Partitions).Where(end => end.ErrorCode == (short)ErrorCode.None && (arrival.IsOnKafka || end.EndOffset < 0)))
-                {
-                    (end.LeaderEpoch, end.EndOffset) = (Math.Max(0, end.LeaderEpoch), long.MaxValue);
-                }
-
+                ends.Topics.ForEach(topic => topic.Partitions.ForEach(end => KeepPosition(arrival, end)));
                 break;
         }
     }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Federation.Core.Fetching;
+using Federation.Core.Grants;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
@@ -38,6 +39,17 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             && request.RackId != r.Tenant.View.Region.Name;
         r.Connection.Zone.Rack = isZone ? request.RackId : null;
         request.RackId = "";
+        for (var i = 0; !r.Attached.IsEmpty && i < request.Topics.Count; i++)
+        {
+            var topic = request.Topics[i];
+            var attached = topic.TopicId == Guid.Empty ? r.Attached.ByAlias(topic.Topic)
+                : r.Attached.ByClusterId(r.Translation.IdToCluster(topic.TopicId));
+            if (r.ReplacementOf(attached) is not null)
+            {
+                ReplacedCopy.Fence(topic, r.Arrival.EpochShift);
+            }
+        }
+
         r.ToCluster(request);
 
         // Any broker refuses an unknown isolation level, with an error for each partition.
@@ -116,10 +128,12 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         var epochs = r.Connection.Route.Place?.Routing.IsRecent == true ? r.Tenant.FailoverEpochsIn(r.Connection.Image!) : null;
         foreach (var topic in response.Responses)
         {
+            var replaced = r.ReplacementOf(r.Attached.ByClusterId(topic.TopicId) ?? r.Attached.ByClusterName(topic.Topic));
             foreach (var partition in topic.Partitions)
             {
                 r.Connection.Traffic.CountRead(r.Tenant.Names.Tenant.Name, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);
                 epochs?.Apply(TopicOf(topic), r.Arrival.EpochShift, MemoryMarshal.AsMemory(partition.Records.Memory).Span);
+                replaced?.Show(partition);
             }
         }
     }

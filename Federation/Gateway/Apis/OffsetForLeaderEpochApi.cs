@@ -1,5 +1,6 @@
 using Federation.Core.Clients;
 using Federation.Core.Groups;
+using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -41,25 +42,31 @@ internal sealed class OffsetForLeaderEpochApi
 
     protected override void Clean(GatewayRequest r, OffsetForLeaderEpochResponse response)
     {
-        if (r.Connection.Route.Place is not { } place)
-        {
-            return;
-        }
-
-        var (image, region) = (r.Connection.Image!, r.Tenant.View.Region);
         var asked = ((OffsetForLeaderEpochRequest)r.Message!).Topics
             .SelectMany(static topic => topic.Partitions, static (topic, p) => (Key: (topic.Topic, p.Partition), p.LeaderEpoch))
             .ToLookup(static one => one.Key, static one => one.LeaderEpoch);
-        foreach (var topic in response.Topics.Where(topic => image.Topics.ContainsKey(topic.Topic)))
+        foreach (var topic in response.Topics)
         {
-            var ends = new EpochEnds(place.Routing, image.AsReadBy(image.Topics[topic.Topic], r.Tenant.Names.Tenant.Name), region);
+            var ends = EndsOf(r, topic.Topic);
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
-                ends.Correct(partition, asked[(topic.Topic, partition.Partition)].FirstOrDefault(-1));
+                if (ends?.Correct(partition, asked[(topic.Topic, partition.Partition)].FirstOrDefault(-1)) != true)
+                {
+                    MovedEpochs.KeepPosition(r.Arrival, partition);
+                }
             }
         }
     }
 
     protected override void Merge(OffsetForLeaderEpochResponse into, OffsetForLeaderEpochResponse part) =>
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);
+
+    /// <summary>Null unless the topic is federated, and the ledger has routes or shifts for the tenant's clients.</summary>
+    private static EpochEnds? EndsOf(GatewayRequest r, string clusterName) =>
+        r.Connection is { Route.Place: { } place, Image: { } image } && image.Topics.TryGetValue(clusterName, out var topic)
+            ? new(place.Routing, image.AsReadBy(topic, r.Tenant.Names.Tenant.Name), r.Tenant.View.Region)
+            {
+                Replaced = r.ReplacementOf(r.Attached.ByClusterName(clusterName)),
+            }
+            : null;
 }

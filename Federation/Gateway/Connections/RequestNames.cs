@@ -1,3 +1,4 @@
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
@@ -27,7 +28,8 @@ internal static class RequestNames
     /// <param name="said">Whether the request has this word. Error messages may then repeat it.</param>
     public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null)
     {
-        MovedEpochs.ToTenant(r.Arrival, answer);
+        // OffsetForLeaderEpochApi translates only the ends that the ledger does not decide.
+        MovedEpochs.ToTenant(answer is OffsetForLeaderEpochResponse ? Arrival.None : r.Arrival, answer);
         AttachedAnswers.Clean(r.Names, answer);
         var visitor = new ToTenantVisitor(r.Translation.View, r.Translation.IdToTenant, protocolType, said, r.UnknownBrokers)
         {
@@ -50,6 +52,10 @@ internal static class RequestNames
                 break;
         }
     }
+
+    /// <summary>The replacement of an attached topic's copy, if the client may have yet to learn of it.</summary>
+    public static ReplacedCopy? ReplacementOf(this GatewayRequest r, AttachedTopic? topic) =>
+        topic?.Replaced is { } replaced && replaced.IsShown(r.Arrival.EpochShift, r.Connection.Clock.WallMs) ? replaced : null;
 
     /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The id is zero if the request has the name itself.</summary>
     public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.NameOf(id) is not null;

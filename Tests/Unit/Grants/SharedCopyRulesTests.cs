@@ -1,8 +1,10 @@
 using Federation.Core.ApacheKafka;
+using Federation.Core.Clients;
 using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
+using Federation.Core.Tenancy;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Tests.Unit.Homes;
@@ -33,6 +35,37 @@ public sealed class SharedCopyRulesTests
     private FederatedTopic Orders => _image.Topics["shop.orders"];
 
     private SharedCopy Copy => Assert.Single(_image.SharedCopies.Values);
+
+    [Fact]
+    public void Only_consumers_of_a_replaced_copy_go_back_to_its_first_removed_record()
+    {
+        ReplacedCopy Replace(long from, long nowMs)
+        {
+            _image = _image.WithTopic(Orders with { FencingEpoch = Orders.FencingEpoch + 1 });
+            Accept(Note(ReplacedCopy.Begin(Copy, Orders, Eu, [new(0, from, 100)], nowMs)));
+            Accept(Note(ReplacedCopy.Open(Copy, nowMs)));
+            return AttachedTopics.Of(_image, "bank", Eu).ByAlias("input")!.Replaced!;
+        }
+
+        var first = Replace(from: 7, nowMs: 0);
+        var shift = (int)ClientRouting.Of(_image, "bank").ShiftOf("eu");
+        Assert.Equal((true, false, false), (first.IsShown(shift, 0), first.IsShown(shift, first.UntilMs), first.IsShown(0, 0)));
+        Assert.Equal((7, EpochEnds.NotTruncated), (first.EndOf(0, asked: 0), first.EndOf(0, first.Epoch)));
+        Assert.Equal(EpochEnds.NotTruncated, first.EndOf(partition: 1, asked: 0));
+
+        var second = Replace(from: 20, nowMs: 1);
+        Assert.Equal(7, second.EndOf(0, asked: 0));
+        Assert.True(ClientRouting.Of(_image, "bank").ShiftOf("eu") > shift);
+        Assert.Equal(30, Replace(from: 30, second.UntilMs).EndOf(0, second.Epoch));
+    }
+
+    [Fact]
+    public void A_restored_ledger_raises_the_epochs_of_readers_whose_copy_may_have_been_replaced()
+    {
+        var tenants = ClientEpochs.AfterRestore(_image);
+        Assert.True(tenants.Find("bank")!.Clients!.ShiftOf("eu") > FailoverEpochs.Of(fencingEpoch: 10));
+        Assert.Null(tenants.Find("shop")!.Clients);
+    }
 
     [Fact]
     public void A_new_epoch_stops_the_link_and_a_failover_also_the_readers()

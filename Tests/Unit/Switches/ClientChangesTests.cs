@@ -285,6 +285,18 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_truncation_during_a_forced_switch_does_not_make_it_a_planned_one()
+    {
+        _ledger.FailOver(Us, [5, 7]);
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { IsRebuilt = true });
+        var change = new ClientChange(ClientRoutes.None, 0, []) { Uses = [new("eu", "us", "orders", IsGroup: false)] };
+        _ledger.Do(new FederationCommand.ChangeClients("demo", Routing.Number, change));
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, _ledger.Orders.FencingEpoch));
+        _ledger.Do(new FederationCommand.EndClientChange("demo", Routing.Number, null, [new("us", 1)], null));
+        Assert.Equal(7, EndFromLedger(_ledger.Orders, Us));
+    }
+
+    [Fact]
     public void After_the_truncation_a_switch_sends_back_only_the_consumers_that_have_read_nothing_since_the_failover()
     {
         _ledger.FailOver(Us, [5, 7]);

@@ -1,0 +1,76 @@
+using System.Runtime.InteropServices;
+using Federation.Core.Clients;
+using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
+using Kernel.Ids;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+
+namespace Federation.Core.Grants;
+
+/// <summary>
+/// Shows the replacement of a copy on Apache Kafka as a truncation (rule N5). Kafka begins both logs with the same leader epoch. So the
+/// readers' epochs rise, which makes their consumers check their positions, and gateways answer from the ledger. Pure and immutable.
+/// </summary>
+/// <param name="Cut">See <see cref="SharedCopy.Cut"/>.</param>
+/// <param name="UntilMs">See <see cref="SharedCopy.CutUntilMs"/>.</param>
+internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
+{
+    /// <summary>Twice the time after which an idle client refreshes its metadata by default.</summary>
+    private const long NoticeMs = 600_000;
+
+    /// <summary>What gateways give the batches of the new copy, to tell its consumers from those of the old one.</summary>
+    public int Epoch => FailoverEpochs.Of(Cut.FencingEpoch);
+
+    public static ReplacedCopy? Of(SharedCopy? copy) => copy?.Cut is { } cut ? new(cut, copy.CutUntilMs ?? long.MaxValue) : null;
+
+    /// <summary>The copy when its replacement begins. Consumers may not have noticed an earlier one yet.</summary>
+    public static SharedCopy Begin(SharedCopy copy, FederatedTopic topic, RegionId region, List<OffsetRange> removed, long nowMs)
+    {
+        var earlier = Of(copy) is { } known && nowMs < known.UntilMs ? known : null;
+        var offsets = Enumerable.Range(0, removed.Select(static range => range.Partition + 1).Append(topic.Partitions).Max())
+            .Select(partition => removed.Where(range => range.Partition == partition).Select(static range => range.From)
+                .Append(earlier?.EndOf(partition) ?? EpochEnds.NotTruncated).Min());
+        return copy with { State = SharedCopyState.Deleting, Cut = new(region, topic.FencingEpoch, [.. offsets]), CutUntilMs = null };
+    }
+
+    /// <summary>The copy when readers may use it.</summary>
+    public static SharedCopy Open(SharedCopy copy, long nowMs) =>
+        copy with { State = SharedCopyState.Ready, CutUntilMs = copy.Cut is null ? null : copy.CutUntilMs ?? (nowMs + NoticeMs) };
+
+    /// <summary>Makes the broker refuse old leader epochs. None is too low for a new log, so it gets one that is too high.</summary>
+    public static void Fence(FetchRequest.FetchTopic topic, int epochShift)
+    {
+        foreach (var partition in topic.Partitions.Where(one => one.CurrentLeaderEpoch >= 0 && one.CurrentLeaderEpoch < epochShift))
+        {
+            partition.CurrentLeaderEpoch = int.MaxValue - 1;
+        }
+    }
+
+    /// <summary>Gives fetched batches <see cref="Epoch"/>, and the refusal for <see cref="Fence"/> its usual error.</summary>
+    public void Show(FetchResponse.FetchableTopicResponse.PartitionData fetched)
+    {
+        FailoverEpochs.Raise(MemoryMarshal.AsMemory(fetched.Records.Memory).Span, Epoch);
+        if (fetched.ErrorCode == (short)ErrorCode.UnknownLeaderEpoch)
+        {
+            fetched.ErrorCode = (short)ErrorCode.FencedLeaderEpoch;
+        }
+    }
+
+    /// <summary>The records that raise the leader epochs of a copy's readers.</summary>
+    public IEnumerable<FederationRecord> RaiseEpochs(FederationImage image, SharedCopy copy) =>
+        from grant in image.GrantsOf(copy.Topic)
+        where grant.Alias is not null && image.PlacementOf(Cut.Region, grant.Reader) == copy.Cluster
+        let routing = ClientRouting.Of(image, grant.Reader)
+        let shift = Math.Max(Epoch, routing.ShiftOf(Cut.Region.Name) + TenantUnit.SpareEpochs)
+        select new FederationRecord.ClientsRouted(grant.Reader, routing.Raise([new(Cut.Region.Name, shift)]));
+
+    /// <summary>Whether gateways show the replacement to a reader. One whose epochs were not raised has come later.</summary>
+    public bool IsShown(int epochShift, long nowMs) => Epoch <= epochShift && nowMs < UntilMs;
+
+    /// <summary>Where a consumer's last leader epoch ends; null if that is a later one than <see cref="Epoch"/>.</summary>
+    public long? EndOf(int partition, int asked) =>
+        asked < HomeEpochs.FirstLeaderEpochOf(Cut.FencingEpoch) ? EndOf(partition) : asked <= Epoch ? EpochEnds.NotTruncated : null;
+
+    private long EndOf(int partition) => (uint)partition < Cut.Offsets.Length ? Cut.Offsets[partition] : EpochEnds.NotTruncated;
+}

@@ -51,6 +51,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
             await TransactionChecks.RequireExactlyOnceAsync(world, round, after);
         }
 
+        await (round.LosesDisks ? RepairCompactedAsync(after) : Task.CompletedTask);
         await _replicas.MirrorsAsync(after);
         await (_grants?.RequireAsync(after, _replicas) ?? Task.CompletedTask);
         await Task.WhenAll(applications.Readers.Select(reader => _replicas.ReaderAsync(reader, round)));
@@ -63,6 +64,23 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await (applications.Worker is { } worker ? QueueChecks.RequireAsync(world, round, worker, after) : Task.CompletedTask);
         world.History.CopiedAgain.Clear();
         (world.History.LedgerBeforeRestore, round.IsOver) = (null, true);
+    }
+
+    /// <summary>
+    /// A region may have compacted a record away whose successor a home with an old disk lacks. The background verification has to report
+    /// that mirror, and its advice has to repair it.
+    /// </summary>
+    private async Task RepairCompactedAsync(TopicLogs home)
+    {
+        foreach (var topic in world.Plan.Topics.Where(static topic => topic.IsCompacted))
+        {
+            var forked = (world.Find(topic)?.Forks ?? []).Where(static fork => fork.Ranges.Count > 0).Select(fork => fork.Region.Name);
+            foreach (var region in world.RegionsOf(topic).Skip(1).Intersect(forked))
+            {
+                await World.EventuallyAsync("N3", async () => await _replicas.CompareAsync(topic, region, home) is { } why
+                    && !await advice.CopyAgainAsync(topic, region) ? why : null);
+            }
+        }
     }
 
     /// <summary>Only now do forks wait for long enough. The checks then read them on the new cluster.</summary>

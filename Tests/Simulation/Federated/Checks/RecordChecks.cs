@@ -72,7 +72,7 @@ internal sealed class RecordChecks(World world, Round round)
     /// <summary>A home compacts what its mirrors have. If a mirror then loses its disk, the fork has only the key's later record.</summary>
     private bool IsReplacedInFork(Write write, IEnumerable<int> inForks) => write.Topic.IsCompacted && round.LosesDisks
         && inForks.Select(id => world.History.Writes[id]).Any(later => later.IsAcknowledged && later.Offset > write.Offset
-            && (later.Topic, later.Partition, later.Key) == (write.Topic, write.Partition, write.Key));
+            && TopicLogs.KeyOf(later) == TopicLogs.KeyOf(write));
 
     /// <summary>Apache Kafka gets no aborted records. So after a later move to it, only our brokers have them.</summary>
     private async Task<bool> IsAbortedInMirrorAsync(Write write)
@@ -94,7 +94,7 @@ internal sealed class RecordChecks(World world, Round round)
     {
         var later = world.History.Writes[record.Id];
         return world.History.Writes.Where(write => write.Topic.IsCompacted && write.Offset < record.Offset
-            && (write.Topic, write.Partition, write.Key) == (later.Topic, later.Partition, later.Key)).Select(static write => write.Id);
+            && TopicLogs.KeyOf(write) == TopicLogs.KeyOf(later)).Select(static write => write.Id);
     }
 
     private async Task<HashSet<int>> ReadForksAsync()

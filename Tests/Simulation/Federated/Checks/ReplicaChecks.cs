@@ -7,8 +7,11 @@ namespace Tests.Simulation.Federated.Checks;
 internal sealed class ReplicaChecks(World world)
 {
     public Task MirrorsAsync(TopicLogs home) => Task.WhenAll(world.Plan.Topics.SelectMany(topic => world.RegionsOf(topic).Skip(1).Select(
-        region => World.EventuallyAsync("N3", async () =>
-            Compare($"{topic} in {region}", await world.ReadAsync(region, topic.Name, isCommitted: true), home.Records[topic])))));
+        region => World.EventuallyAsync("N3", () => CompareAsync(topic, region, home)))));
+
+    /// <inheritdoc cref="Compare"/>
+    public async Task<string?> CompareAsync(TopicPlan topic, string region, TopicLogs home) =>
+        Compare($"{topic} in {region}", await world.ReadAsync(region, topic.Name, isCommitted: true), home.Records[topic]);
 
     /// <summary>The first difference between a replica and the home; null if there is none.</summary>
     public string? Compare(string subject, List<Stored> replica, List<Stored> home) =>

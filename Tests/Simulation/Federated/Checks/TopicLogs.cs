@@ -31,5 +31,5 @@ internal sealed class TopicLogs
     /// <summary>Whether compaction may have removed a record.</summary>
     public bool Replaces(Write write) => write.Topic.IsCompacted && _byKey[KeyOf(write)].Any(offset => offset > write.Offset);
 
-    private static (TopicPlan, int, int) KeyOf(Write write) => (write.Topic, write.Partition, write.Key);
+    public static (TopicPlan, int, int) KeyOf(Write write) => (write.Topic, write.Partition, write.Key);
 }

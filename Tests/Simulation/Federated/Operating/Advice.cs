@@ -37,6 +37,21 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             Task.WhenAll(blocked.Select(topic => fed.UntilDoneAsync($"topic alter {topic.Name} {option}")));
     }
 
+    /// <summary>Deletes a mirror if a finding says that it differs from its home. Returns false if there is none.</summary>
+    public async Task<bool> CopyAgainAsync(TopicPlan topic, string region)
+    {
+        var findings = await fed.FindingsAsync(world.Plan.Home) ?? [];
+        if (!findings.Any(one => one.Code == "mirror-differs" && (one.Region, one.Subject.Name) == (region, topic.ClusterName)))
+        {
+            return false;
+        }
+
+        world.Story.Count("advice for mirror-differs");
+        world.History.CopiedAgain.Add(region);
+        applications.Followers?.RestartIfNeeded();
+        return await removals.DeleteAtBrokerAsync(world.ClusterIn(region).Name, [topic.ClusterName]);
+    }
+
     private async Task<string?> FollowAsync(bool decides)
     {
         if (world.Machines.Find(static machine => !machine.IsStarted) is { } starting)

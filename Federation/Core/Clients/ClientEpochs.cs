@@ -50,11 +50,12 @@ internal static class ClientEpochs
 
     /// <summary>
     /// Whether members get their group's offsets without epochs. On Apache Kafka, the epochs from before and after a failover are alike, so
-    /// <see cref="EpochEnds"/> would send the group back to the failover at each rebalance.
+    /// <see cref="EpochEnds"/> would send the group back to the failover at each rebalance. Copies within a region keep Kafka's epochs.
     /// </summary>
     public static bool HidesCommitted(FederationImage image, TenantId tenant, RegionId region) =>
         ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }
-        && image.OwnAndSharedTopics(tenant.Name).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home));
+        && image.OwnAndSharedTopics(tenant.Name).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home)
+            || image.Topics[topic.ClusterName].IsOnKafka(region) || image.MovesOf(region, topic.Tenant.Name)?.Arrival.IsRebuilt() == true);
 
     /// <summary>Whether a region may still have records that a failover has lost, and another one cannot tell that from epochs.</summary>
     public static bool HidesTruncation(FederatedTopic? topic, RegionId from, RegionId to) => topic is not null && topic.IsCutDue(from)

@@ -37,6 +37,15 @@ public sealed class SharedCopyRulesTests
     private SharedCopy Copy => Assert.Single(_image.SharedCopies.Values);
 
     [Fact]
+    public void After_a_loss_a_group_gets_no_epochs_that_its_copy_has_from_Apache_Kafka()
+    {
+        Accept(new TakeOverCopy("shop", "kafka", ClusterKind.ApacheKafka), new PlaceTenant("bank", "eu"));
+        Assert.False(ClientEpochs.HidesCommitted(_image, new("bank"), Eu));
+        Accept(new ChangeClients("bank", 0, new(ClientRoutes.None, 0, ["us"])), new EndClientChange("bank", 1, null, [new("eu", 1)], null));
+        Assert.True(ClientEpochs.HidesCommitted(_image, new("bank"), Eu));
+    }
+
+    [Fact]
     public void Only_consumers_of_a_replaced_copy_go_back_to_its_first_removed_record()
     {
         ReplacedCopy Replace(long from, long nowMs)

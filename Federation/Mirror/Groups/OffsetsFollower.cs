@@ -171,17 +171,17 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             var saves = message.Positions.Count > 0 && now >= _nextSave;
             if (_destination?.Kind != ClusterKind.ApacheKafka && (now >= _nextDiskCheck || (saves && progress.HasUnsaved)))
             {
-                await AskClusterAsync(async () => _progress = await _saved.IsLostAsync().ConfigureAwait(false) ? null : progress)
-                    .ConfigureAwait(false);
+                HashSet<string>? deleted = null;
+                await AskClusterAsync(async () => deleted = await _saved.TakeDeletedAsync().ConfigureAwait(false)).ConfigureAwait(false);
                 _nextDiskCheck = now + DiskCheckInterval;
-                if (_progress is null)
+                if (deleted is null)
                 {
+                    _progress = null;
                     _options.Logger.LogInformation("the cluster has lost committed offsets of {Region}; they are copied again", _source);
                     return;
                 }
 
-                await AskClusterAsync(async () => progress.Forget((await _saved.TakeDeletedAsync().ConfigureAwait(false)).Contains))
-                    .ConfigureAwait(false);
+                progress.Forget(deleted.Contains);
             }
 
             if (saves)

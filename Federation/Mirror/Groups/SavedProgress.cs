@@ -62,28 +62,24 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
             saved.Topics.Where(topic => topic.Name != LogName && Parse(topic.Partitions[0].Metadata).LogId == logId).Select(topic => topic.Name));
     }
 
-    /// <summary>Whether the cluster has lost what was saved last, and so the offsets that were imported before it.</summary>
-    public async Task<bool> IsLostAsync()
+    /// <summary>
+    /// Returns, once, the saved topics that were deleted here with their offsets, such as a diverged mirror. Returns null if the cluster
+    /// has lost what was saved last, and so the offsets that were imported before it.
+    /// </summary>
+    public async Task<HashSet<string>?> TakeDeletedAsync()
     {
-        if (_mark is not var (partition, offset))
-        {
-            return false;
-        }
-
-        var saved = await FetchAsync(new() { GroupId = _group, Topics = [new() { Name = LogName, PartitionIndexes = [partition] }] })
-            .ConfigureAwait(false);
-        return saved.Topics is [{ Partitions: [{ ErrorCode: 0 } position] }] && position.CommittedOffset < offset;
-    }
-
-    /// <summary>Returns, once, the saved topics that were deleted here with their offsets, such as a diverged mirror.</summary>
-    public async Task<HashSet<string>> TakeDeletedAsync()
-    {
-        if (_topics.Count == 0)
+        if (_mark is null && _topics.Count == 0)
         {
             return [];
         }
 
         var saved = await FetchAsync(new() { GroupId = _group, Topics = null }).ConfigureAwait(false);
+        var positions = saved.Topics.Find(static topic => topic.Name == LogName)?.Partitions;
+        if ((positions?.Find(one => one.PartitionIndex == _mark?.Partition)?.CommittedOffset ?? -1) < _mark?.Offset)
+        {
+            return null;
+        }
+
         HashSet<string> deleted = [.. _topics.Except(saved.Topics.Select(static topic => topic.Name))];
         _topics.ExceptWith(deleted);
         return deleted;

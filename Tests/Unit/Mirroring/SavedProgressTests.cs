@@ -32,11 +32,11 @@ public sealed class SavedProgressTests
         await using var client = new ClusterClient(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
         var saved = new SavedProgress(client, "us");
         await saved.SaveAsync(new(Guid.AllBitsSet, [], present, TakenAt: default));
-        Assert.Empty(await saved.TakeDeletedAsync());
+        Assert.Empty((await saved.TakeDeletedAsync())!);
 
         present.Remove("demo.orders");
-        Assert.Equal("demo.orders", Assert.Single(await saved.TakeDeletedAsync()));
-        Assert.Empty(await saved.TakeDeletedAsync());
+        Assert.Equal("demo.orders", Assert.Single((await saved.TakeDeletedAsync())!));
+        Assert.Empty((await saved.TakeDeletedAsync())!);
     }
 
     private static OffsetFetchResponse Fetched(List<string> topics)

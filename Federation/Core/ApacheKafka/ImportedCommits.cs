@@ -15,7 +15,7 @@ public sealed class ImportedCommits
     // Kafka's default for offset.metadata.max.bytes.
     private const int MaxMetadataChars = 4096;
 
-    // The cluster's last commit of each group and partition.
+    // The cluster's last commit of each group and partition. A client has made its commit after ReceivedAt.
     private readonly Dictionary<string, Dictionary<(string Topic, int Partition), GroupCommit>> _stored = new(StringComparer.Ordinal);
 
     // For a client's commit that copies are to replace: when the first of them has arrived.
@@ -41,13 +41,16 @@ public sealed class ImportedCommits
         && long.TryParse(metadata.AsSpan(Mark.Length..end), NumberStyles.None, CultureInfo.InvariantCulture, out var time) ? (metadata[(end + 1)..], time) : (metadata, null);
 
     /// <summary>Takes a commit or a removal that the cluster has stored.</summary>
-    public void Note(GroupCommit commit)
+    public void Note(GroupCommit commit) => Note(commit, madeAfter: default);
+
+    /// <param name="madeAfter">A time at which the cluster did not have it yet; zero if none is known.</param>
+    internal void Note(GroupCommit commit, Instant madeAfter)
     {
         _firstCopies.Remove((commit.Group, commit.Topic, commit.Partition));
         if (!commit.IsRemoval)
         {
             _stored.TryAdd(commit.Group, []);
-            _stored[commit.Group][(commit.Topic, commit.Partition)] = commit;
+            _stored[commit.Group][(commit.Topic, commit.Partition)] = commit with { ReceivedAt = madeAfter };
         }
         else if (_stored.TryGetValue(commit.Group, out var group) && group.Remove((commit.Topic, commit.Partition)) && group.Count == 0)
         {
@@ -101,6 +104,12 @@ public sealed class ImportedCommits
         {
             // The group was deleted here after a lower offset had been stored, or it has a later commit.
             return (null, false);
+        }
+
+        if (stored is { IsImported: false } && commit.CommittedMs > 0 && commit.ReceivedAt < stored.ReceivedAt)
+        {
+            // The group has committed here while this copy waited, so the other region's clock is ahead. The new time tells all regions.
+            return (stored with { CommittedMs = commit.CommittedMs + 1 }, false);
         }
 
         var lowered = commit with { Offset = Math.Min(commit.Offset, end), CommittedMs = commit.Order.LatestMs };

@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
+using Kernel.Machines;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -134,16 +135,19 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
                 // A cluster has the topic only after its first commit.
                 var isFound = await _log.FindAsync().ConfigureAwait(false);
                 _isCurrent = !isFound && _log.TopicId == Guid.Empty && !_log.IsHidden;
+                Instant completeAt = default;
                 while (isFound && !_stop.IsCancellationRequested)
                 {
                     var began = _options.Clock.Monotonic;
                     (var commits, isFound) = await _log.ReadAsync().ConfigureAwait(false);
                     lock (_gate)
                     {
-                        commits.ForEach(_stored.Note);
+                        commits.ForEach(commit => _stored.Note(commit, madeAfter: completeAt));
                         _stored.NotedUntil = _log.IsAtEnd ? began : _stored.NotedUntil;
                     }
 
+                    // Unless the log has ended, the next read may repeat old commits.
+                    completeAt = _log.IsAtEnd ? began : default;
                     _isCurrent = _log.IsFinished && !_log.IsHidden;
                 }
             }

@@ -8,6 +8,22 @@ public sealed class ImportedCommitsTests
     private static readonly GroupCommit Commit = new("demo.billing", "demo.orders", 0, Offset: 50, LeaderEpoch: -1, "own;text", CommittedMs: 1_000);
 
     [Fact]
+    public void A_commit_that_is_made_while_a_copy_waits_is_the_later_one_whatever_the_clocks_say()
+    {
+        var (commits, waiting) = (new ImportedCommits(), Commit with { Offset = 41, CommittedMs = 9_000, ReceivedAt = new(20) });
+        commits.Note(Commit, madeAfter: new(10));
+        Assert.Equal(41, commits.Decide(waiting, end: 60).Store!.Offset);
+
+        commits.NotedUntil = new(30);
+        commits.Note(Commit with { Offset = 55, CommittedMs = 1_100 }, madeAfter: new(30));
+        var stored = commits.Decide(waiting, end: 60).Store!;
+        Assert.Equal((55, 9_001, true), (stored.Offset, stored.CommittedMs, commits.MayStore(stored, 55, "")));
+
+        commits.Note(Commit with { IsImported = true }, madeAfter: new(30));
+        Assert.Equal(41, commits.Decide(waiting, end: 60).Store!.Offset);
+    }
+
+    [Fact]
     public void A_commit_from_before_a_failover_does_not_replace_an_offset_in_the_new_homes_records_whatever_its_time_is()
     {
         var (commits, earlier) = (new ImportedCommits(), Commit with { Offset = 7, CommittedMs = 9_000, FencingEpoch = 1 });

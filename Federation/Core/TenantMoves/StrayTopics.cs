@@ -36,6 +36,12 @@ internal sealed class StrayTopics
     /// <summary>The topics that <see cref="CopyFork"/> has created. The ledger does not know them either. Thread-safe.</summary>
     public IEnumerable<(string Cluster, string Topic)> Forks => _forks;
 
+    /// <summary>A fork moves with its tenant. Its copies on the target and on the old cluster need no decision of their own.</summary>
+    internal static bool IsKeptFork(FederationImage image, FederatedCluster cluster, string name) =>
+        CopyFork.IsName(name) && QualifiedName.Parse(name).Tenant is var tenant
+        && image.OldCopyOn(cluster, tenant)?.Topics.ContainsKey(name) != true
+        && !(image.MoveOf(cluster.Region, tenant) is { } move && move.To == cluster.Name && move.Topics.ContainsKey(name));
+
     private static bool IsStray(FederationImage image, FederatedCluster cluster, string tenant) =>
         image.Tenants.Find(tenant) is { State: not TenantState.Deleted } && image.PlacementOf(cluster.Region, tenant) != cluster.Name
         && image.MoveOf(cluster.Region, tenant)?.To != cluster.Name && image.OldCopyOn(cluster, tenant) is null;
@@ -55,7 +61,7 @@ internal sealed class StrayTopics
             };
             yield return list;
             var names = list.Failure is null ? list.Answer.Topics.Select(static topic => topic.Name ?? "") : [];
-            forks.AddRange(names.Where(CopyFork.IsName).Select(name => (cluster.Name, name)));
+            forks.AddRange(names.Where(name => IsKeptFork(_machine.Image, cluster, name)).Select(name => (cluster.Name, name)));
             names = names.Where(name =>
                 !CopyFork.IsName(name) && (before.CopyOn(cluster.Name, name) ?? _machine.Image.CopyOn(cluster.Name, name)) is null);
             foreach (var topics in names.GroupBy(static name => QualifiedName.Parse(name).Tenant))

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Clients;
 using Federation.Core.Grants;
@@ -35,6 +36,20 @@ public sealed class SharedCopyRulesTests
     private FederatedTopic Orders => _image.Topics["shop.orders"];
 
     private SharedCopy Copy => Assert.Single(_image.SharedCopies.Values);
+
+    [Fact]
+    public void The_fork_of_a_copy_is_not_reported_on_the_cluster_from_which_it_has_moved()
+    {
+        const string name = "shop.orders.fork-2-458f6313-kafka.of-copy";
+        Assert.True(StrayTopics.IsKeptFork(_image, _image.FindCluster("kafka")!, name));
+
+        var topics = ImmutableSortedDictionary<string, MovedTopic>.Empty.Add(name, new(name, HomeId, HomeId, 1, IsMirror: false));
+        var old = new OldCopy(1, "kafka", ClusterKind.ApacheKafka, topics, ImmutableSortedDictionary<string, long>.Empty);
+        var moved = new MovedTenant(new("shop"), Eu) { OldCopies = [old] };
+        _image = _image with { MovedTenants = _image.MovedTenants.Add(MovedTenant.KeyOf(Eu, "shop"), moved) };
+        Assert.False(StrayTopics.IsKeptFork(_image, _image.FindCluster("kafka")!, name));
+        Assert.True(StrayTopics.IsKeptFork(_image, _image.FindCluster("eu")!, name));
+    }
 
     [Fact]
     public void After_a_loss_a_group_gets_no_epochs_that_its_copy_has_from_Apache_Kafka()

@@ -222,7 +222,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
     private async Task<bool> SaveForkAsync(string region, string name)
     {
         // The finding stays until the region lists its clusters' topics again.
-        var brokers = world.Machines.Where(machine => machine.Region == region && machine.Cluster is not null);
+        var brokers = world.BrokersOf(world.ClusterIn(region).Name);
         if (!_savedForks.Add(name) && !Disks.HaveTopic(brokers, $"demo.{name}"))
         {
             return false;

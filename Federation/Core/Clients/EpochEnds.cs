@@ -54,15 +54,15 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
         !ClientEpochs.HasForeignEpochs(topic) || HasOnlyOwnEpochs ? null
         : (FailoverEpochs.Includes(asked) && asked >= FailoverEpochs.Of(topic, region)) || HasEndedAsPlanned(found) ? NotTruncated
         : !routing.IsRecent ? null
-        : routing.IsAfterLoss ? AfterLoss(partition, found)
-        : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked)
+        : routing.IsAfterLoss ? AfterLoss(partition, asked, found)
+        : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked, asked)
         : NotTruncated;
 
     /// <summary>Our brokers' epochs show that a consumer has read nothing since, so it may not have noticed the truncation.</summary>
     private bool IsFromBeforeFailover(int epoch) =>
         epoch >= HomeEpochs.FirstLeaderEpochOf(1) && epoch < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover);
 
-    private long? AfterLoss(int partition, int found)
+    private long? AfterLoss(int partition, int asked, int found)
     {
         // The logs differ before the new home's start if a client has written to its mirror on Apache Kafka.
         var forks = topic.Forks.Where(fork => fork.FencingEpoch >= topic.LastFailover).SelectMany(static fork => fork.Ranges)
@@ -74,6 +74,10 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
 
             // Only the new home has written records with a later epoch, so such a consumer has arrived before.
             { LastMove.IsFailover: true } => found < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover) ? At(topic.HomeStart) : null,
+
+            // The home has moved on, so only the regions that had to truncate show where the failover was.
+            _ when IsFromBeforeFailover(asked) && partition >= 0 => topic.Cuts.Where(cut => cut.FencingEpoch >= topic.LastFailover)
+                .Select(cut => cut.At(partition)).Concat(forks).Append(NotTruncated).Min(),
             _ => NotTruncated,
         };
     }

@@ -297,6 +297,18 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_consumer_from_the_lost_region_goes_back_although_the_home_has_moved_again()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        _ledger.FailOver(Us, [5, 7]);
+        var lost = _ledger.Orders with { IsRebuilt = true, HomeStart = [50, 70], LastMove = new(Ap, Us, IsFailover: false, 0, null) };
+        var returned = lost with { Cuts = [], Forks = [new(Eu, lost.LastFailover, "fork", [new(1, 7, 9)])] };
+        var first = HomeEpochs.FirstLeaderEpochOf(lost.LastFailover);
+        Assert.Equal((7, 7), (EndFromLedger(lost, Us, first - 1), EndFromLedger(returned, Us, first - 1)));
+        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(returned, Us, first));
+    }
+
+    [Fact]
     public void After_the_truncation_a_switch_sends_back_only_the_consumers_that_have_read_nothing_since_the_failover()
     {
         _ledger.FailOver(Us, [5, 7]);

@@ -41,7 +41,15 @@ public abstract partial record ClusterCommand
     /// <param name="PartitionCount">The number of partitions in the source. Ignored if the mirror has more.</param>
     /// <param name="Configs">The settings of the source topic. All other settings of the mirror are reset to their defaults.</param>
     public sealed record OpenMirror(
-        Guid TopicId, string Name, int PartitionCount, string Region, long FencingEpoch, IReadOnlyList<KeyValuePair<string, string?>> Configs) : ClusterCommand;
+        Guid TopicId, string Name, int PartitionCount, string Region, long FencingEpoch,
+        IReadOnlyList<KeyValuePair<string, string?>> Configs) : ClusterCommand
+    {
+        /// <summary>
+        /// The asking broker has the mirror, so it is not created. A broker that has hung would otherwise bring a deleted mirror back with
+        /// a request whose sender has long given up.
+        /// </summary>
+        public bool IsKnown { get; init; }
+    }
 
     /// <summary>
     /// Raises a mirrored topic's fencing epoch; an epoch that is not above the present one changes nothing. Reply: <see cref="ClusterReply.Fenced"/>.

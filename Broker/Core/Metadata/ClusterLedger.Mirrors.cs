@@ -24,6 +24,11 @@ public sealed partial class ClusterLedger
         var mirror = new MirrorOrigin(open.Region, open.FencingEpoch);
         if (Image.Find(open.TopicId) is not { } topic)
         {
+            if (open.IsKnown)
+            {
+                return Refused(ErrorCode.RequestTimedOut, $"The broker has not applied the deletion of topic '{open.Name}' yet.");
+            }
+
             if (WhyNameRefused(open.Name) is var (error, why) && error != ErrorCode.None)
             {
                 return Refused(error, why);

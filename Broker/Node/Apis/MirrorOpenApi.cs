@@ -30,7 +30,10 @@ internal sealed class MirrorOpenApi(MetadataStore metadata, PartitionTable parti
                 request.PartitionCount,
                 request.SourceRegion,
                 request.FencingEpoch,
-                request.Configs.ConvertAll(c => new KeyValuePair<string, string?>(c.Name, c.Value)))).ConfigureAwait(false);
+                request.Configs.ConvertAll(c => new KeyValuePair<string, string?>(c.Name, c.Value)))
+            {
+                IsKnown = metadata.Image.Find(request.TopicId) is not null,
+            }).ConfigureAwait(false);
         }
         catch (IOException e)
         {

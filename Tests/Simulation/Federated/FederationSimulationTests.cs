@@ -94,7 +94,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("CutBug.CheckpointOffsetsIgnored", 1, "Bundle KillRegion Failover MoveBundle")]
     [InlineData("CutBug.TrimmedEarly", 4, "Bundle SlowLinks KillRegion Failover")]
     [InlineData("CutBug.OffsetsNotUndone", 5, "Bundle SlowLinks KillRegion Failover MoveBundle")]
-    [InlineData("CutBug.InputIgnored", 9, "Bundle SlowLinks CutRegion Failover")]
+    [InlineData("CutBug.InputIgnored", 1, "Bundle Followers SecondLink SlowLinks KillRegion Failover")]
     [InlineData("CutBug.OpenNotCommitted", 12, "Bundle RpoZero KillRegion Failover")]
     [InlineData("KafkaBug.ForkDeleted", 2, "ApacheKafka SlowLinks KillRegion Failover")]
     [InlineData("KafkaBug.GatewaysNotAwaited", 13, "ApacheKafka SecondGateway FreezeMachine MoveTopic")]

@@ -21,7 +21,7 @@ public class ClusterJsonTests
         new ClusterCommand.CreatePartitions([new MorePartitions("t", 4, [[1], [2, 3]]), new MorePartitions("u", 4, null)], true),
         new ClusterCommand.AlterConfigs([new ConfigChanges(2, "t", [new ConfigChange("retention.ms", 1, null), new ConfigChange("x", 0, "y")], Replaces: true)], true),
         new ClusterCommand.AllocateProducerIds(1000),
-        new ClusterCommand.OpenMirror(Id, "t", 3, "eu", 7, [new("cleanup.policy", "compact")]),
+        new ClusterCommand.OpenMirror(Id, "t", 3, "eu", 7, [new("cleanup.policy", "compact")]) { IsKnown = true },
         new ClusterCommand.FenceMirror(Id, 9),
         new ClusterCommand.AlterHome(Id, "us", 9, [1, -1]),
         new ClusterCommand.AlterHomes([new(Id, null, 9, [1, -1]) { NeedsLease = true, LastFailover = 3 }]),

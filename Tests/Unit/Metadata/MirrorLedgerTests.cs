@@ -14,6 +14,20 @@ public class MirrorLedgerTests
             id ?? Id, name, partitions, region, epoch, [.. configs.Select(c => KeyValuePair.Create(c.Name, c.Value))]));
 
     [Fact]
+    public void A_broker_that_has_missed_the_deletion_of_a_mirror_does_not_create_it_again()
+    {
+        var ledger = Ledgers.Started();
+        var open = new ClusterCommand.OpenMirror(Guid.NewGuid(), "late", 1, "eu", 1, []);
+        ErrorCode Ask(bool isKnown) => ((ClusterReply.MirrorOpened)ledger.Run(open with { IsKnown = isKnown })).Error;
+        Assert.Equal((ErrorCode.None, ErrorCode.None), (Ask(isKnown: false), Ask(isKnown: true)));
+
+        ledger.Run(new ClusterCommand.DeleteTopics([new(null, open.TopicId)]));
+        Assert.Equal(ErrorCode.RequestTimedOut, Ask(isKnown: true));
+        Assert.Null(ledger.Image.Find(open.TopicId));
+        Assert.Equal(ErrorCode.None, Ask(isKnown: false));
+    }
+
+    [Fact]
     public void A_copy_has_the_sources_id_settings_and_partitions()
     {
         var ledger = Ledgers.Started();

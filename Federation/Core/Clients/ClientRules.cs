@@ -51,10 +51,12 @@ internal static class ClientRules
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
             FederationCommand.EndClientChange end => Changed(routing, routing.Change!.Next, end.Shifts, now) with
             {
-                // After a change that moves no client, those that still arrive are from the loss.
+                // After a change that moves no client, those that still arrive are from the loss. So are those that a cut-off
+                // region sends away when it returns.
                 IsAfterLoss = routing.Change is { Skipped.IsEmpty: false } or { HidesTruncation: true }
                     || HidesTruncation(image, command.Tenant, routing.Change)
-                    || (end.Shifts is [] && routing is { IsRecent: true, IsAfterLoss: true }),
+                    || (routing is { IsRecent: true, IsAfterLoss: true }
+                        && (end.Shifts is [] || image.OwnAndSharedTopics(command.Tenant).Any(AwaitsHiddenTruncation))),
                 Removed = end.Removed,
             },
             FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },
@@ -97,6 +99,8 @@ internal static class ClientRules
             image.Tenants.Tenants.Keys.Select(tenant => WhyNeeded(image, tenant, remove.Region.Equals)).OfType<string>().FirstOrDefault(),
         _ => null,
     };
+
+    private static bool AwaitsHiddenTruncation(FederatedTopic topic) => !topic.Cuts.IsEmpty && ClientEpochs.HasForeignEpochs(topic);
 
     private static bool HidesTruncation(FederationImage image, string tenant, ClientChange change) => (change.Uses ?? []).Any(use =>
         !use.IsGroup && ClientEpochs.HidesTruncation(image.TopicReadAs(tenant, use.Name), new(use.From), new(use.To)));

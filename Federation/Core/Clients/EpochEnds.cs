@@ -65,19 +65,23 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     private long? AfterLoss(int partition, int asked, int found)
     {
         // The logs differ before the new home's start if a client has written to its mirror on Apache Kafka.
-        var forks = topic.Forks.Where(fork => fork.FencingEpoch >= topic.LastFailover).SelectMany(static fork => fork.Ranges)
+        var later = topic.Forks.Where(fork => fork.FencingEpoch >= topic.LastFailover).ToList();
+        var cuts = topic.Cuts.Where(cut => cut.FencingEpoch >= topic.LastFailover && partition >= 0).ToList();
+        var forks = later.SelectMany(static fork => fork.Ranges)
             .Where(range => range.Partition == partition && range.To > range.From).Select(static range => range.From);
         long? At(IReadOnlyList<long> start) => partition >= 0 && partition < start.Count ? forks.Append(start[partition]).Min() : null;
+        var first = HomeEpochs.FirstLeaderEpochOf(topic.LastFailover);
+        var isFromThere = asked < first && (cuts.Exists(cut => HasLostClients(cut.Region)) || later.Exists(f => HasLostClients(f.Region)));
         return topic switch
         {
             { Move: { IsFailover: true } failover } => At(failover.FencedEnds),
 
             // Only the new home has written records with a later epoch, so such a consumer has arrived before.
-            { LastMove.IsFailover: true } => found < HomeEpochs.FirstLeaderEpochOf(topic.LastFailover) ? At(topic.HomeStart) : null,
+            _ when asked >= first && topic.IsOnKafka(region) => NotTruncated,
+            { LastMove.IsFailover: true } => found < first ? At(topic.HomeStart) : null,
 
             // The home has moved on, so only the regions that had to truncate show where the failover was.
-            _ when IsFromBeforeFailover(asked) && partition >= 0 => topic.Cuts.Where(cut => cut.FencingEpoch >= topic.LastFailover)
-                .Select(cut => cut.At(partition)).Concat(forks).Append(NotTruncated).Min(),
+            _ when isFromThere || IsFromBeforeFailover(asked) => cuts.Select(c => c.At(partition)).Concat(forks).Append(NotTruncated).Min(),
             _ => NotTruncated,
         };
     }
@@ -92,6 +96,7 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
 
     private bool HasGotClients(RegionId one) => routing.Shifts.Any(shift => shift.Region == one.Name);
 
-    private bool TakesPart(RegionId one) =>
-        HasGotClients(one) || routing.Routes.Principals().Any(principal => !routing.Routes.Serves(principal, one.Name));
+    private bool HasLostClients(RegionId one) => routing.Routes.Principals().Any(principal => !routing.Routes.Serves(principal, one.Name));
+
+    private bool TakesPart(RegionId one) => HasGotClients(one) || HasLostClients(one);
 }

@@ -305,7 +305,19 @@ public sealed class ClientChangesTests
         var returned = lost with { Cuts = [], Forks = [new(Eu, lost.LastFailover, "fork", [new(1, 7, 9)])] };
         var first = HomeEpochs.FirstLeaderEpochOf(lost.LastFailover);
         Assert.Equal((7, 7), (EndFromLedger(lost, Us, first - 1), EndFromLedger(returned, Us, first - 1)));
-        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(returned, Us, first));
+        Assert.Equal((7, EpochEnds.NotTruncated), (EndFromLedger(returned, Us, epoch: 0), EndFromLedger(returned, Us, first)));
+    }
+
+    [Fact]
+    public void A_further_switch_before_the_lost_region_returns_sends_only_its_consumers_back()
+    {
+        Ask(new ClientWish.Standby(null, "eu", "us"));
+        _ledger.FailOver(Us, [5, 7]);
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { KafkaReplicas = [new(Ap, OrdersId, IsFilling: false)] });
+        _ledger.Do(new FederationCommand.ChangeClients("demo", Routing.Number, new(Routing.Routes, 0, [])));
+        _ledger.Do(new FederationCommand.EndClientChange("demo", Routing.Number, null, [new("ap", 1)], null));
+        Assert.Equal(7, EndFromLedger(_ledger.Orders, Ap, epoch: 0));
+        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(_ledger.Orders, Ap, HomeEpochs.FirstLeaderEpochOf(_ledger.Orders.LastFailover)));
     }
 
     [Fact]

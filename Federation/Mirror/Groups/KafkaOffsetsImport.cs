@@ -36,6 +36,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     private readonly CancellationTokenSource _stop = new();
     private readonly OffsetsLog _log;
     private readonly Task _reading;
+    private readonly DisplacedCommits _displaced = new();
     private ImportedCommits _stored = new();
     private volatile bool _isCurrent;
 
@@ -59,6 +60,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             return;
         }
 
+        await RestoreDisplacedAsync(image, canImport).ConfigureAwait(false);
         try
         {
             while (_isCurrent
@@ -113,6 +115,20 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     private bool HasReplica(FederationImage image, GroupCommit commit) =>
         CommitRules.TopicOf(commit, image)?.KafkaReplicaIn(_options.Region) is { IsFilling: false };
 
+    private async Task RestoreDisplacedAsync(FederationImage image, Func<GroupCommit, bool> canImport)
+    {
+        List<GroupCommit> displaced;
+        lock (_gate)
+        {
+            displaced = _isCurrent && !IsPolling ? [.. CommitRules.ForPresentTopics(_displaced.All, image)] : [];
+        }
+
+        foreach (var group in displaced.Where(commit => canImport(commit) && HasReplica(image, commit)).GroupBy(static one => one.Group))
+        {
+            await CommitAsync(group.Key, [.. group]).ConfigureAwait(false);
+        }
+    }
+
     private async Task<bool> TryPollAsync(FederationImage image)
     {
         if (!await _poll.TryReadAsync(_stop.Token).ConfigureAwait(false))
@@ -143,6 +159,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
                     lock (_gate)
                     {
                         commits.ForEach(commit => _stored.Note(commit, madeAfter: completeAt));
+                        commits.ForEach(_displaced.Note);
                         _stored.NotedUntil = _log.IsAtEnd ? began : _stored.NotedUntil;
                     }
 

@@ -8,6 +8,22 @@ public sealed class ImportedCommitsTests
     private static readonly GroupCommit Commit = new("demo.billing", "demo.orders", 0, Offset: 50, LeaderEpoch: -1, "own;text", CommittedMs: 1_000);
 
     [Fact]
+    public void A_copy_that_a_slower_link_has_replaced_is_stored_again_unless_the_group_has_changed_since()
+    {
+        var copy = Commit with { IsImported = true };
+        foreach (var next in new[] { copy, copy with { Offset = 3, CommittedMs = 2_000 }, Commit, Commit with { IsRemoval = true } })
+        {
+            var displaced = new DisplacedCommits();
+            displaced.Note(copy);
+            displaced.Note(copy with { CommittedMs = 500 });
+            displaced.Note(copy with { Offset = 49 });
+            Assert.Equal([copy], displaced.All);
+            displaced.Note(next);
+            Assert.Empty(displaced.All);
+        }
+    }
+
+    [Fact]
     public void A_commit_that_is_made_while_a_copy_waits_is_the_later_one_whatever_the_clocks_say()
     {
         var (commits, waiting) = (new ImportedCommits(), Commit with { Offset = 41, CommittedMs = 9_000, ReceivedAt = new(20) });

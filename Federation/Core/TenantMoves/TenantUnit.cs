@@ -63,7 +63,10 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 
     private IReadOnlyList<TransactionSample> Ids => _transactions!.Ids;
 
-    private TimeSpan ReadPause => run.Members is { Count: > 0 } ? CommitWait + Watch + (2 * MaxPause) : default;
+    /// <summary>The owner of a shared topic continues to write, so any consumer could get ahead of the target's copy.</summary>
+    private bool PausesReads => run.Members is { Count: > 0 } || run.Attached.Count > 0;
+
+    private TimeSpan ReadPause => PausesReads ? CommitWait + Watch + (2 * MaxPause) : default;
 
     /// <summary>The members of the groups that lose their partitions at the switch.</summary>
     public static Dictionary<string, int> MembersOf(IEnumerable<GroupSample> all) =>
@@ -84,7 +87,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 
         yield return _producers.Prepare(ids.Result);
         (HasPausedClients, run.Members) = (true, CommitWait > TimeSpan.Zero ? MembersOf(present.Result) : []);
-        if (run.Members.Count > 0)
+        if (PausesReads)
         {
             yield return All.One(AwaitCommits());
         }

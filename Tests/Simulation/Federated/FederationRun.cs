@@ -30,6 +30,7 @@ internal sealed class FederationRun(World world)
         var folder = Directory.CreateDirectory(Path.Combine(memory, $"{DiskHooks.FolderPrefix}{Guid.NewGuid():N}"));
         var world = new World(order.Seed, new(order.Focus), folder.FullName);
         VirtualNetwork.Current = world.Network;
+        world.Network.ExtraMs = world.Focus.Has(nameof(SlowCopies), isDrawn: false) ? new SlowCopies(world).DelayMs : null;
         BugHooks.Plant(order.Bug);
         Console.SetOut(world.Story);
         Console.SetError(world.Story);

@@ -60,6 +60,10 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("MoveDropsDeadLetterTopic", 10, "ShareGroups SecondCluster MoveTenant")]
     [InlineData("GroupSettingsStayBehind", 1, "Groups MoveTopic")]
     [InlineData("OffsetsFollowTheOwner", 2, "SharedTopics SecondCluster MoveTopic")]
+    [InlineData(
+        "ReadersOvertakeCopy",
+        7508017,
+        "SecondCluster SlowCopies Transactions Groups SharedTopics MoveTenant MoveReader MoveTopic KillRegion Failover")]
     [InlineData("LibrdkafkaKeepsOldId", 9, "Transactions SecondCluster MoveTenant")]
     [InlineData("TruncationIgnoresBucket", 2, "Tiering Transactions KillRegion Failover SlowLinks")]
     [InlineData("FailoverToEmptyMirror", 31, "AutoFailover RemoveMirror EmptyDisks KillRegion SlowLinks")]
@@ -103,7 +107,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("KafkaBug.TimestampsReplaced", 1, "ApacheKafka AppendTime MoveTopic")]
     [InlineData("MoveBug.TransactionsNotAwaited", 4, "SecondCluster Transactions MoveTenant")]
     [InlineData("MoveBug.ProducersNotMoved", 4, "SecondCluster Transactions MoveTenant")]
-    [InlineData("MoveBug.CopyNotAwaited", 4, "SecondCluster Transactions MoveTenant")]
+    [InlineData("MoveBug.CopyNotAwaited", 4, "SecondCluster SlowCopies Transactions MoveTenant")]
     [InlineData("MoveBug.EpochsNotShifted", 1, "SecondCluster ApacheKafka MoveTenant MoveTopic")]
     [InlineData("MoveBug.GatewaysNotAwaited", 44, "SecondCluster SecondGateway FreezeMachine MoveTenant")]
     [InlineData("MoveBug.DirectWritesIgnored", 1, "SecondCluster DirectWrites MoveTenant")]

@@ -19,8 +19,8 @@ internal sealed class Focus
     public Focus(string? names)
     {
         _names = names?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
-        Assert.Empty(
-            _names.Except([SlowLinks, ThreeRegions, .. Enum.GetNames<Feature>(), .. Enum.GetNames<Fault>(), .. Enum.GetNames<Command>()]));
+        string[] others = [SlowLinks, ThreeRegions, nameof(Network.SlowCopies)];
+        Assert.Empty(_names.Except([.. others, .. Enum.GetNames<Feature>(), .. Enum.GetNames<Fault>(), .. Enum.GetNames<Command>()]));
     }
 
     public bool IsSet => _names.Length > 0;

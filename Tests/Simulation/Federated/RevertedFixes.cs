@@ -87,6 +87,9 @@ internal static class RevertedFixes
     [Hook(typeof(MirrorCuts), "RaiseEpochAsync", Bug = "CutWithoutEpoch")]
     public static Task<AppendOutcome?> KeepEpoch(object cuts, object partition, int epoch) => Task.FromResult<AppendOutcome?>(null);
 
+    [Hook(typeof(TenantUnit), "get_PausesReads", Bug = "ReadersOvertakeCopy")]
+    public static bool PausesNoReads(object unit) => false;
+
     [Hook(typeof(CleaningLimit), nameof(CleaningLimit.Of), Bug = "CompactsBeyondMirrors")]
     public static long NoLimit(object topic, bool isFederated, object commonEnd) => long.MaxValue;
 

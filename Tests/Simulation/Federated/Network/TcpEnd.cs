@@ -50,7 +50,7 @@ internal sealed class TcpEnd
         if (!_isClosed && !bytes.IsEmpty)
         {
             var packet = bytes.ToArray();
-            Transmit(packet.Length, () => _peer._received.Enqueue(packet));
+            Transmit(packet.Length, () => _peer._received.Enqueue(packet), _network.ExtraMs?.Invoke(Remote, packet) ?? 0);
         }
     }
 
@@ -96,9 +96,9 @@ internal sealed class TcpEnd
         Scheduler.Current.Post(owner, () => accept(this));
     }
 
-    private void Transmit(int bytes, Action arrive)
+    private void Transmit(int bytes, Action arrive, int extraMs = 0)
     {
-        var delayMs = _network.DelayMs(Local, Remote, bytes);
+        var delayMs = _network.DelayMs(Local, Remote, bytes) + extraMs;
         _sent.Enqueue((Scheduler.Current.NowMs + delayMs, arrive));
         if (_sent.Count == 1)
         {

@@ -22,6 +22,9 @@ internal sealed class VirtualNetwork(Prng random, int distanceMs)
     /// <summary>Each says whether connections from a client to a server's port stall, in both directions.</summary>
     public List<Func<IPEndPoint, IPEndPoint, bool>> Cuts { get; } = [];
 
+    /// <summary>How much longer than usual a packet takes to an address.</summary>
+    public Func<IPEndPoint, byte[], int>? ExtraMs { get; set; }
+
     /// <summary>A hash of when each packet was sent, and where. Equal runs have the same one.</summary>
     public int Fingerprint { get; private set; }
 

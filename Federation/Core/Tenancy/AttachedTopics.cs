@@ -39,6 +39,7 @@ internal sealed class AttachedTopics
     public AttachedTopics(IReadOnlyList<AttachedTopic> topics)
     {
         All = topics;
+        HasReplaced = topics.Any(static topic => topic.Replaced is not null);
         foreach (var topic in topics)
         {
             _byAlias[topic.Alias] = topic;
@@ -52,6 +53,9 @@ internal sealed class AttachedTopics
     public IReadOnlyList<AttachedTopic> All { get; }
 
     public IReadOnlyCollection<AttachedTopic> Served => _byClusterName.Values;
+
+    /// <summary>Whether one of the topics has <see cref="AttachedTopic.Replaced"/>.</summary>
+    public bool HasReplaced { get; }
 
     public bool IsEmpty => All.Count == 0;
 

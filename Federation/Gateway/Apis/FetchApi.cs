@@ -39,7 +39,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             && request.RackId != r.Tenant.View.Region.Name;
         r.Connection.Zone.Rack = isZone ? request.RackId : null;
         request.RackId = "";
-        for (var i = 0; !r.Attached.IsEmpty && i < request.Topics.Count; i++)
+        for (var i = 0; r.Attached.HasReplaced && i < request.Topics.Count; i++)
         {
             var topic = request.Topics[i];
             var attached = topic.TopicId == Guid.Empty ? r.Attached.ByAlias(topic.Topic)

@@ -142,7 +142,7 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
         r.Translation.Filter.Offsets(response);
         var hidesEpochs = r.Connection.Image is { } image
             && ClientEpochs.HidesCommitted(image, r.Tenant.Names.Tenant, r.Tenant.View.Region);
-        hidesEpochs |= r.Attached.All.Any(topic => r.ReplacementOf(topic) is not null);
+        hidesEpochs |= r.Attached.HasReplaced && r.Attached.All.Any(topic => r.ReplacementOf(topic) is not null);
         if (hidesEpochs || BundleRoutes.Exist(r))
         {
             CommittedEpochs.Remove(response, group => hidesEpochs || BundleRoutes.HasOtherEpochs(r, NameOf(group)));

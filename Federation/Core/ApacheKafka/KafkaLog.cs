@@ -98,7 +98,13 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
         var batches = new Queue<ReadOnlyMemory<byte>>(append.Batches);
         if (End > Start && batches.TryPeek(out var first) && (new RecordBatchHeader(first.Span).BaseOffset < End || (append.CoversLastOffset && append.LogStart < End)))
         {
-            yield return All.One(CompareLast(append));
+            yield return All.One(Compare(append, End - 1));
+
+            // Logs that end with a transaction both have a marker there, whatever their records are.
+            if (LastRecordOf(append) is var last && last < End - 1 && last >= Math.Max(Start, append.LogStart))
+            {
+                yield return All.One(Compare(append, last));
+            }
         }
 
         if (append.IsHidden && Start == End && append.LogStart - End > Limits.MaxKafkaMarkersAtStart)
@@ -184,15 +190,20 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             : Stop($"a client has written to the mirror on Apache Kafka, at offset {new RecordBatchHeader(stray.Span).BaseOffset}");
     }
 
-    private IEnumerable<RegionCall> CompareLast(KafkaAppend append)
+    /// <summary>The last offset of the last batch with records that begins within this log; -1 if there is none.</summary>
+    private long LastRecordOf(KafkaAppend append) => append.Batches.Max(batch =>
+        new RecordBatchHeader(batch.Span) is { IsControl: false } header && header.BaseOffset < End ? header.NextOffset - 1 : -1);
+
+    private IEnumerable<RegionCall> Compare(KafkaAppend append, long offset)
     {
         var own = ReadOnlyMemory<byte>.Empty;
-        yield return All.One(Fetch(End - 1, maxBytes: 1, read => own = read));
-        var theirs = append.Batches.FirstOrDefault(batch => new RecordBatchHeader(batch.Span).NextOffset >= End);
-        if (!own.IsEmpty && !theirs.IsEmpty && RecordComparison.At(End - 1, own.Span, theirs.Span, append.IsCompacted, isOtherCommitted: true) == false)
+        yield return All.One(Fetch(offset, maxBytes: 1, read => own = read));
+        var theirs = append.Batches.FirstOrDefault(batch => new RecordBatchHeader(batch.Span).NextOffset > offset);
+        if (!own.IsEmpty && !theirs.IsEmpty
+            && RecordComparison.At(offset, own.Span, theirs.Span, append.IsCompacted, isOtherCommitted: true) == false)
         {
             Error = ErrorCode.CorruptMessage;
-            yield return new Fail($"the mirror on Apache Kafka has another record at offset {End - 1}");
+            yield return new Fail($"the mirror on Apache Kafka has another record at offset {offset}");
         }
     }
 

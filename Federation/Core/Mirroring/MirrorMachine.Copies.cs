@@ -210,7 +210,7 @@ public sealed partial class MirrorMachine
         }
 
         var range = push.Payload.Range;
-        switch (range.IsMalformed ? PushVerdict.Malformed : partition.Judge(push, LooksBack(partition)))
+        switch (range.IsMalformed ? PushVerdict.Malformed : partition.Judge(push, region))
         {
             case PushVerdict.LookBack:
                 Drop(push.Payload, now, outbox);
@@ -233,10 +233,6 @@ public sealed partial class MirrorMachine
                 break;
         }
     }
-
-    // Rebuilt batches can be compared only at the mirror's end.
-    private bool LooksBack(MirroredPartition partition) => partition is { IsTailCompared: false, Topic.Target: var topic }
-        && topic.HasEqualBytes(region) && topic.IsCompacted();
 
     // An append without records shows whether a mirror has lost records, or a client has written to one on Apache Kafka.
     private void CheckMirrors(Now now, Outbox<MirrorEffect> outbox)
@@ -288,7 +284,7 @@ public sealed partial class MirrorMachine
         }
 
         var coversLastOffset = partition.IsFirstAppendDue && payloads.Count > 0;
-        partition.IsFirstAppendDue &= payloads.Count == 0;
+        partition.IsFirstAppendDue &= partition.AppendingTo < partition.CopyEnd;
         partition.AppendStream = _stream;
         partition.AppendAttempt = ++_lastAttempt;
         outbox.Add(new MirrorEffect.Append(

@@ -1,4 +1,6 @@
+using Kernel.Ids;
 using Kernel.Machines;
+using Protocol.Wire.Records;
 
 namespace Federation.Core.Mirroring;
 
@@ -14,7 +16,7 @@ internal enum PushVerdict
     /// <summary>Something between the copy's end and them is missing: ask again from the end.</summary>
     Gap,
 
-    /// <summary>Compaction has removed the batch to compare: ask again from <see cref="MirroredPartition.AskedFrom"/>.</summary>
+    /// <summary>The source has nothing to compare there: ask again from <see cref="MirroredPartition.AskedFrom"/>.</summary>
     LookBack,
 
     /// <summary>The pushed bytes are not record batches.</summary>
@@ -38,6 +40,9 @@ internal enum CopyPhase
 internal sealed class MirroredPartition(MirroredTopic topic, int index)
 {
     private const int LookBackFactor = 8;
+
+    // How many offsets before the end of a mirror on Apache Kafka are searched for a record.
+    private const int MaxLookBackOnKafka = 64;
 
     private readonly LagMarks _marks = new();
 
@@ -80,7 +85,7 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     /// <summary>Where the pushes of this session begin.</summary>
     public long AskedFrom { get; private set; } = -1;
 
-    /// <summary>The mirror had records when it was opened, and no batch was appended since.</summary>
+    /// <summary>The mirror had records when it was opened, and no append has reached its end since.</summary>
     public bool IsFirstAppendDue { get; set; }
 
     /// <summary>The source; -1 before it said.</summary>
@@ -151,15 +156,18 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     }
 
     /// <summary>Decides about pushed batches, and takes them into account when they are to be appended.</summary>
-    /// <param name="looksBack">Whether earlier batches are compared if the source lacks the copy's last one.</param>
-    public PushVerdict Judge(MirrorInput.BatchesPushed push, bool looksBack)
+    /// <param name="region">The copy's region.</param>
+    public PushVerdict Judge(MirrorInput.BatchesPushed push, RegionId region)
     {
         var range = push.Payload.Range;
-        if (looksBack && !IsTailCompared)
+        if (!IsTailCompared && LooksBack(region))
         {
             // A home with an old disk may have written other records at these offsets. Compaction keeps the first of them.
-            var start = Math.Max(CopyStart, push.LogStart);
-            if (range.BaseOffset >= Expected && _comparedTo == AskedFrom && AskedFrom > start)
+            // Markers prove nothing on Apache Kafka, because the link writes its own.
+            var isOnKafka = topic.Target.IsOnKafka(region);
+            var start = Math.Max(Math.Max(CopyStart, push.LogStart), isOnKafka ? Expected - MaxLookBackOnKafka : 0);
+            var comparable = isOnKafka ? FirstRecordOf(push.Payload.Bytes.Span) : range.BaseOffset;
+            if (comparable >= Expected && _comparedTo == AskedFrom && AskedFrom > start)
             {
                 AskedFrom = _comparedTo = Math.Max(start, Expected - (LookBackFactor * (Expected - AskedFrom)));
                 return PushVerdict.LookBack;
@@ -265,4 +273,21 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
             yield return payload;
         }
     }
+
+    private static long FirstRecordOf(ReadOnlySpan<byte> batches)
+    {
+        for (var walk = new RecordBatchReader(batches); walk.MoveNext();)
+        {
+            if (!walk.Header.IsControl)
+            {
+                return walk.Header.BaseOffset;
+            }
+        }
+
+        return long.MaxValue;
+    }
+
+    // Federation's brokers can compare rebuilt batches only at the mirror's end.
+    private bool LooksBack(RegionId region) =>
+        topic.Target.IsOnKafka(region) || (topic.Target.HasEqualBytes(region) && topic.Target.IsCompacted());
 }

@@ -5,6 +5,7 @@ using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Tests.Unit.Mirroring;
 
 namespace Tests.Unit.KafkaReplicas;
 
@@ -84,6 +85,15 @@ public sealed class KafkaLogTests
         Assert.Equal(failure, Append(offset: 2, logStart, new KafkaLog(_machine, _topic, 0), from: 1, coversLastOffset: true));
     }
 
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(2, "the mirror on Apache Kafka has another record at offset 0")]
+    public void The_record_before_a_last_marker_is_compared(int value, string? failure)
+    {
+        Assert.Null(Append(new([ModelLog.BatchOf([(1, 1)], new()), MirrorDriver.Marker(1)], From: 0, LogStart: 0)));
+        Assert.Equal(failure, Append(new([ModelLog.BatchOf([(1, value)], new()), MirrorDriver.Marker(1)], From: 2, LogStart: 0)));
+    }
+
     [Fact]
     public void A_last_record_in_tiered_storage_is_compared_too()
     {
@@ -105,7 +115,12 @@ public sealed class KafkaLogTests
     private string? Append(long offset, long logStart, KafkaLog? log = null, long from = 0, bool coversLastOffset = false)
     {
         var batch = ModelLog.BatchOf([(1, 1)], new() { BaseOffset = offset });
-        var append = RegionCall.All.One((log ?? _log).Append(new([batch], from, logStart) { CoversLastOffset = coversLastOffset, IsHidden = true })) with { MayFail = true };
+        return Append(new([batch], from, logStart) { CoversLastOffset = coversLastOffset, IsHidden = true }, log);
+    }
+
+    private string? Append(KafkaAppend records, KafkaLog? log = null)
+    {
+        var append = RegionCall.All.One((log ?? _log).Append(records)) with { MayFail = true };
         var (outbox, calls) = (new Outbox<RegionCall>(), new Queue<KafkaCall>());
         _machine.Start([_topic.Find(), append]);
         KafkaCall? call = null;

@@ -30,6 +30,7 @@ internal sealed class MirrorDriver
 
     public FederationImage Image { get; private set; } = FederationImage.Empty;
     public ImmutableSortedDictionary<string, string> Configs { get; set; } = ImmutableSortedDictionary<string, string>.Empty;
+    public bool IsOnKafka { get; set; }
     public int Stream { get; private set; }
     public uint Handle { get; private set; }
     public uint Session { get; private set; }
@@ -82,7 +83,10 @@ internal sealed class MirrorDriver
     public MirrorDriver Declare(int partitions = 1, long epoch = 1, string home = "eu", string mirror = "us")
     {
         var topic = new FederatedTopic(
-            new TenantId("demo"), "orders", partitions, new(home), [new RegionId(mirror)], epoch, Configs);
+            new TenantId("demo"), "orders", partitions, new(home), [new RegionId(mirror)], epoch, Configs)
+        {
+            KafkaReplicas = IsOnKafka ? [new(new(mirror), TopicId, IsFilling: false)] : [],
+        };
         Image = Image with { Version = Image.Version + 1, Topics = Image.Topics.SetItem(topic.ClusterName, topic) };
         return Step(new MirrorInput.ImageChanged(Image));
     }
@@ -116,6 +120,9 @@ internal sealed class MirrorDriver
         Step(new MirrorInput.BatchesPushed(
             Stream, Handle, partition, session ?? Session, from ?? baseOffset, end ?? nextOffset, logStart, Now.WallMs, Payload(baseOffset, nextOffset)));
 
+    public MirrorDriver PushMarker(long offset, long from) => Step(new MirrorInput.BatchesPushed(
+        Stream, Handle, 0, Session, from, offset + 1, 0, Now.WallMs, new(Marker(offset), BatchRange.Read(Marker(offset)))));
+
     public MirrorDriver Appended(long logEnd, ErrorCode error = ErrorCode.None, long logStart = 0, int partition = 0) =>
         Step(new MirrorInput.AppendDone("demo.orders", partition, Attempt, error, error == ErrorCode.None ? null : "the broker's words", logStart, logEnd));
 
@@ -137,6 +144,15 @@ internal sealed class MirrorDriver
         var bytes = Batch(baseOffset, nextOffset, bodyBytes);
         RecordBatch.PatchOffsets(bytes, baseOffset, leaderEpoch);
         return new(bytes, BatchRange.Read(bytes));
+    }
+
+    public static byte[] Marker(long offset)
+    {
+        const byte TransactionalControl = 0x30;
+        var bytes = Batch(offset, offset + 1);
+        bytes[22] = TransactionalControl;
+        RecordBatch.WriteCrc(bytes);
+        return bytes;
     }
 
     public static byte[] Batch(long baseOffset, long nextOffset, int bodyBytes = 39)

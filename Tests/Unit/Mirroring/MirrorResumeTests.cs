@@ -78,6 +78,24 @@ public class MirrorResumeTests
         AssertOpenedAgain(_mirror.Settings.FailedRetry);
     }
 
+    [Fact]
+    public void A_mirror_on_Kafka_that_ends_with_a_marker_gets_the_records_before_it_again()
+    {
+        _mirror.IsOnKafka = true;
+        _mirror.Follow(copyEnd: 100).PushMarker(99, from: 99);
+        Assert.Equal([99, 92], _mirror.Take<MirrorEffect.SendResume>().Select(static resume => resume.Positions[0].Offset));
+        _mirror.Push(92, 99, end: 100).Appended(100).PushMarker(99, from: 99).Appended(100).Push(100, 101);
+        Assert.Equal([true, true, false], _mirror.Take<MirrorEffect.Append>().Select(static append => append.CoversLastOffset));
+    }
+
+    [Fact]
+    public void The_search_for_a_record_before_markers_ends()
+    {
+        _mirror.IsOnKafka = true;
+        _mirror.Follow(copyEnd: 100).PushMarker(99, from: 99).PushMarker(99, from: 92).PushMarker(99, from: 36);
+        Assert.Single(_mirror.Take<MirrorEffect.Append>());
+    }
+
     private void AssertOpenedAgain(TimeSpan within)
     {
         _mirror.Effects.Clear();

@@ -87,7 +87,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
         Command.MoveReader => applications.Reading?.FreeClusters.Any() == true ? 6 : 0,
         Command.Revoke => applications.Reading?.Reads(_orders) == true ? 2 : 0,
-        Command.GrantAgain => applications.Reading?.Reads(_orders) == false ? 10 : 0,
+        Command.GrantAgain => applications.Reading?.Reads(_orders) == false ? 40 : 0,
         >= Command.SwitchClients when applications.Followers is null => 0,
         Command.SwitchClients => 8,
         Command.SwitchBack => applications.Followers!.Routing.Routes.WithoutReturns().Switches.IsEmpty ? 0 : 10,

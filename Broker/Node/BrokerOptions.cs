@@ -90,6 +90,12 @@ public sealed record BrokerOptions
     public Func<string, bool> AwaitsOffsets { get; init; } = static _ => false;
 
     /// <summary>
+    /// Returns the highest offset of a group that is imported now, by topic id, partition and the region that it comes from. A higher one
+    /// may be for records that the broker has lost. The link offers it again.
+    /// </summary>
+    public Func<Guid, int, string, long> ImportableEnd { get; init; } = static (_, _, _) => long.MaxValue;
+
+    /// <summary>
     /// Returns the offset up to which a partition, given by topic id and index, still gets records from other regions; -1 for none, and long.MaxValue while that is unknown.
     /// The broker's disk may be old, so consumers may have read that far already. They wait there instead of getting OFFSET_OUT_OF_RANGE.
     /// </summary>

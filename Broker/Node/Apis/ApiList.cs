@@ -70,7 +70,7 @@ public static class ApiList
         new MirrorOpenApi(node.Metadata, node.Partitions, node.Options.FederationSecret),
         new AlterHomeApi(node.Metadata, node.Partitions, node.Groups, node.Options.FederationSecret),
         new AlterHomesApi(node.Metadata, new(node.Metadata, node.Partitions, node.Groups, node.Options.FederationSecret)),
-        new ImportOffsetsApi(node.Groups, node.Partitions, node.Cluster, new ApiProofs(node.Options)),
+        new ImportOffsetsApi(node.Groups, node.Partitions, node.Cluster, new ApiProofs(node.Options), node.Options),
         new GrantLeaseApi(node.Partitions, new ApiProofs(node.Options)),
         new NoteCopiesApi(node.Partitions, new ApiProofs(node.Options)),
         new DescribeHomesApi(node.Metadata, node.Partitions),

@@ -11,7 +11,8 @@ namespace Broker.Node.Apis;
 
 /// <summary>ImportOffsets (private key 20004): stores offsets that consumer groups committed in another region. See <see cref="ImportOffsetsRequest"/>.</summary>
 /// <param name="cluster">To ask the leaders of partitions; null for a single broker.</param>
-internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTable partitions, ClusterMember? cluster, ApiProofs proofs)
+internal sealed class ImportOffsetsApi(
+    GroupCoordinator coordinator, PartitionTable partitions, ClusterMember? cluster, ApiProofs proofs, BrokerOptions options)
     : Api<ImportOffsetsRequest, ImportOffsetsResponse>
 {
     /// <summary>The topic that an offset was committed for; null if the cluster lacks it, or has another one with its name.</summary>
@@ -27,19 +28,22 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
 
         var ends = await new PartitionEnds(partitions, cluster)
             .FindAsync(request.Groups.SelectMany(static g => g.Offsets).Select(static o => new TopicPartition(o.Topic, o.Partition)), context.Closed).ConfigureAwait(false);
-        var results = await Task.WhenAll(request.Groups.Select(group => ImportAsync(group, ends, request.Replaces))).ConfigureAwait(false);
+        var results = await Task.WhenAll(request.Groups.Select(group => ImportAsync(group, ends, request))).ConfigureAwait(false);
         return new ImportOffsetsResponse { Groups = [.. results] };
     }
 
-    private async Task<ImportOffsetsResponse.GroupResult> ImportAsync(ImportOffsetsRequest.ImportedGroup group, Dictionary<TopicPartition, long> ends, bool replaces)
+    private async Task<ImportOffsetsResponse.GroupResult> ImportAsync(
+        ImportOffsetsRequest.ImportedGroup group, Dictionary<TopicPartition, long> ends, ImportOffsetsRequest request)
     {
+        var replaces = request.Replaces;
         var result = new ImportOffsetsResponse.GroupResult();
         var offsets = new List<ImportedOffset>(group.Offsets.Count);
         var image = coordinator.Metadata;
         foreach (var asked in group.Offsets)
         {
             var topic = TopicOf(image, asked.Topic, asked.TopicId);
-            var reached = topic is not null && ends.TryGetValue(new(asked.Topic, asked.Partition), out var end) ? Math.Min(asked.Offset, end) : -1;
+            var isImportable = topic is not null && asked.Offset <= options.ImportableEnd(topic.Id, asked.Partition, request.SourceRegion);
+            var reached = isImportable && ends.TryGetValue(new(asked.Topic, asked.Partition), out var end) ? Math.Min(asked.Offset, end) : -1;
 
             // The offsets of a commit log are not sent again.
             reached = replaces && reached < 0 && topic is not null ? asked.Offset : reached;

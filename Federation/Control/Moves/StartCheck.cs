@@ -70,5 +70,8 @@ public sealed class StartCheck : IAsyncDisposable
     /// <inheritdoc cref="ReturningGroups.Awaits"/>
     public bool AwaitsOffsets(string topic) => _groups.Awaits(topic);
 
+    /// <inheritdoc cref="LateMirrors.ImportableEnd"/>
+    public long ImportableEnd(Guid topicId, int partition, string region) => _checks.Late.ImportableEnd(topicId, partition, region);
+
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 }

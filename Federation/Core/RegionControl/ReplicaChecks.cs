@@ -46,7 +46,7 @@ public sealed class ReplicaChecks
     /// <summary>Checks the region's topics regularly.</summary>
     public ReplicaChecks(RegionMachine machine, HomeTasks tasks)
     {
-        (_machine, _tasks) = (machine, tasks);
+        (_machine, _tasks, Late) = (machine, tasks, new(machine));
         machine.Repeat(Watch, Interval);
     }
 
@@ -54,13 +54,16 @@ public sealed class ReplicaChecks
     /// <param name="image">The ledger before the broker starts.</param>
     public ReplicaChecks(RegionMachine machine, FederationImage image)
     {
-        _machine = machine;
+        (_machine, Late) = (machine, new(machine));
         var mirrored = TopicsOf(image).Where(topic => topic is not { Mirrors.IsEmpty: true, FormerMirrors.IsEmpty: true } && topic.Bug != PlantedBug.WritesNotHeld
             && (topic.IsIn(machine.Region) || topic.FormerMirrorIn(machine.Region) is not null));
         _held = [.. mirrored.Select(static topic => topic.HomeId!.Value)];
         _uncompared = [.. mirrored.Where(static topic => RpoRules.Applies(topic.Configs)).Select(static topic => topic.HomeId!.Value)];
         machine.Start(Release());
     }
+
+    /// <summary>The mirrors for which a broker that starts has stopped waiting.</summary>
+    internal LateMirrors Late { get; }
 
     /// <summary>Whether the topic with this id may still lack records that its mirrors have. Thread-safe.</summary>
     public bool IsHeld(Guid topicId) => _held is { IsEmpty: false } held && held.Contains(topicId);
@@ -110,11 +113,18 @@ public sealed class ReplicaChecks
             HoldBundles(round);
 
             // A mirror that has not answered may have records in leader epochs that this disk does not know. Its consumers notice a truncation only if the home continues above them.
-            if (ids.FindAll(id => IsHeld(id) && round.Sound.Contains(id) && round.PartlyCompared.Contains(id)) is { Count: > 0 } unsure)
+            var unsure = ids.FindAll(id => IsHeld(id) && round.Sound.Contains(id) && round.PartlyCompared.ContainsKey(id));
+            if (unsure.Count > 0)
             {
                 var skip = new SkipLeaderEpochs(unsure) { MayFail = true };
                 yield return skip;
                 round.Sound.ExceptWith(skip.Failure is null ? [] : unsure);
+            }
+
+            var late = unsure.Where(round.Sound.Contains).SelectMany(id => round.PartlyCompared[id]);
+            foreach (var topics in late.GroupBy(static replica => replica.Mirror, static replica => replica.Topic))
+            {
+                Late.Add(topics.Key, [.. topics], id => round.Replicas.GetValueOrDefault(id)?.Ends ?? []);
             }
 
             _uncompared = [.. ids.Where(id => IsUncompared(id) && (!round.Sound.Contains(id) || round.Uncompared.Contains(id)))];
@@ -364,8 +374,8 @@ public sealed class ReplicaChecks
         /// <summary>The topics for which the cluster may decide by itself whether it accepts writes.</summary>
         public HashSet<Guid> Sound { get; } = [];
 
-        /// <summary>The topics whose home is this region, and that were not compared with all their mirrors.</summary>
-        public HashSet<Guid> PartlyCompared { get; } = [];
+        /// <summary>The topics whose home is this region, and that were not compared with all their mirrors, with those mirrors.</summary>
+        public Dictionary<Guid, List<(RegionId Mirror, FederatedTopic Topic)>> PartlyCompared { get; } = [];
 
         /// <summary>Those of them that were compared with none.</summary>
         public HashSet<Guid> Uncompared { get; } = [];
@@ -374,7 +384,7 @@ public sealed class ReplicaChecks
         {
             if (replicas.Length < topic.Replicas().Length)
             {
-                PartlyCompared.Add(topic.HomeId!.Value);
+                PartlyCompared[topic.HomeId!.Value] = [.. topic.Replicas().Except(replicas).Select(mirror => (mirror, topic))];
             }
 
             if (!replicas.Any(topic.Mirrors.Contains))

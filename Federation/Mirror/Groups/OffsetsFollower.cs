@@ -109,7 +109,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         {
             await (_destination?.Offsets.DisposeAsync() ?? default).ConfigureAwait(false);
             _destination = (kind, kind == ClusterKind.ApacheKafka ? new KafkaOffsetsImport(_options, _cluster, _pending)
-                : new OffsetsImport(_cluster, _pending, LinkProof.Of(_options.Secret.Span, ApiKey.ImportOffsets)));
+                : new OffsetsImport(_cluster, _pending, _source, LinkProof.Of(_options.Secret.Span, ApiKey.ImportOffsets)));
         }
 
         return _destination.Value.Offsets;

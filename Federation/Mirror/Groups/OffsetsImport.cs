@@ -1,4 +1,5 @@
 using Federation.Core.Groups;
+using Kernel.Ids;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -10,7 +11,7 @@ namespace Federation.Mirror.Groups;
 /// <see cref="ClusterConnection.CallAsync"/>. Only the loop of one follower uses it.
 /// </summary>
 /// <param name="proof">Shows the brokers that this process knows the federation's secret.</param>
-internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pending, byte[] proof) : IOffsetsDestination
+internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pending, RegionId source, byte[] proof) : IOffsetsDestination
 {
     private const int MaxImportsPerRequest = 1000;
 
@@ -74,6 +75,7 @@ internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pendin
         var request = new ImportOffsetsRequest
         {
             Proof = proof,
+            SourceRegion = source.Name,
             Groups = groups.ConvertAll(group => new ImportOffsetsRequest.ImportedGroup
             {
                 GroupId = group.Key,

@@ -60,7 +60,10 @@ internal sealed class ClusterPart : IRegionPart
             Copies = new(region.Clusters, region.Ledger, context.Clock),
         };
         var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd })
-            .Select(options => options with { AwaitsOffsets = check.AwaitsOffsets, CleanableEnd = cleanable.Of, Tiering = tiering })
+            .Select(options => options with
+            {
+                AwaitsOffsets = check.AwaitsOffsets, ImportableEnd = check.ImportableEnd, CleanableEnd = cleanable.Of, Tiering = tiering,
+            })
             .Select(options => BrokerNode.StartAsync(options, cancel)).ToList();
         try
         {

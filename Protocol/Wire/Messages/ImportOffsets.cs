@@ -26,6 +26,10 @@ public sealed partial class ImportOffsetsRequest
     [Field("0+", Tag = 1, Tagged = "0+")]
     public bool Replaces { get; set; }
 
+    /// <summary>The region that has sent the offsets; empty for a commit log, and from older links.</summary>
+    [Field("0+", Tag = 2, Tagged = "0+", Meaning = Meaning.Opaque)]
+    public string SourceRegion { get; set; } = "";
+
     [KafkaStruct]
     public sealed partial class ImportedGroup
     {

@@ -116,11 +116,26 @@ public class CoordinatorOfGroupsTests
         Assert.Equal((0, 0), (await ImportAsync(cluster, "g", 30, cluster.Nodes[1].Metadata.Image.Find("t")!.Id), await CommittedAsync(cluster, "g")));
     }
 
+    [Fact]
+    public async Task An_offset_that_may_be_for_lost_records_is_not_stored()
+    {
+        await using var cluster = new BrokerCluster(1);
+        cluster.Nodes[1] = await BrokerCluster.StartNodeAsync(
+            cluster.OptionsOf(1) with { ImportableEnd = static (_, _, region) => region == "us" ? 5 : long.MaxValue });
+        await cluster.Nodes[1].Metadata.ExecuteAsync(new ClusterCommand.CreateTopics([Ledgers.Topic("t")], false, 7));
+        Assert.Equal((0, 0), (await ImportAsync(cluster, "within", 5), await CommittedAsync(cluster, "within")));
+        Assert.Equal((-1, -1), (await ImportAsync(cluster, "beyond", 6), await CommittedAsync(cluster, "beyond")));
+    }
+
     /// <summary>Returns the offset that the coordinator has stored.</summary>
     private static Task<long> ImportAsync(BrokerCluster cluster, string group, long offset, Guid topicId = default) => AskAsync(cluster, group, async client =>
     {
+        var imported = new ImportOffsetsRequest.ImportedOffset
+        {
+            Topic = "t", TopicId = topicId, Offset = offset, CommitTimestampMs = offset,
+        };
         using var reply = await client.CallAsync<ImportOffsetsRequest, ImportOffsetsResponse>(
-            new() { Groups = [new() { GroupId = group, Offsets = [new() { Topic = "t", TopicId = topicId, Offset = offset, CommitTimestampMs = offset }] }] }, 0);
+            new() { SourceRegion = "us", Groups = [new() { GroupId = group, Offsets = [imported] }] }, 0);
         return ((ErrorCode)reply.Message.Groups[0].ErrorCode, reply.Message.Groups[0].Reached[0]);
     });
 

@@ -203,6 +203,8 @@ public sealed class RegionMachineTests
         Assert.True(checks.IsHeld(OrdersId));
         Run(seconds: 6);
         Assert.False(checks.IsHeld(OrdersId));
+        _ends[Ap] = [10, 7];
+        Run(seconds: 2);
         Assert.True(_machine.IsIdle);
     }
 

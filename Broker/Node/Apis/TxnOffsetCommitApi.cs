@@ -90,7 +90,8 @@ internal sealed class TxnOffsetCommitApi(GroupCoordinator coordinator, Transacti
             return new GroupReply.Plain(OfVerification(verified.Error));
         }
 
-        error = reads is null ? ErrorCode.None : await reads.CheckAsync(request.TransactionalId, offsets).ConfigureAwait(false);
+        error = reads is null ? ErrorCode.None
+            : await reads.CheckAsync(request.TransactionalId, offsets, request.MirrorRegion).ConfigureAwait(false);
         if (error != ErrorCode.None)
         {
             return new GroupReply.Plain(error);

@@ -19,11 +19,21 @@ internal sealed partial class InputCheck(BrokerOptions options, MetadataStore me
     private readonly LeaderCalls _leaders = new(options, metadata);
 
     /// <summary>Returns ILLEGAL_GENERATION if the home lacks input: clients then abort, and continue at their last commit.</summary>
-    public async ValueTask<ErrorCode> CheckAsync(string transactionalId, List<OffsetToCommit> offsets)
+    public async ValueTask<ErrorCode> CheckAsync(string transactionalId, List<OffsetToCommit> offsets, string mirrorRegion)
     {
         if (bundles.Logs.WithPrefixOf(transactionalId) is null)
         {
             return ErrorCode.None;
+        }
+
+        // Without an epoch, as from Apache Kafka, only a comparison of the logs shows whose records the job has read.
+        foreach (var offset in offsets.Where(static offset => offset.LeaderEpoch < 0))
+        {
+            if (options.ImportableEnd(offset.TopicId, offset.Partition, mirrorRegion) is var end && offset.Offset > end)
+            {
+                LogRefused(options.Logger, transactionalId, offset.Topic, offset.Partition, end);
+                return ErrorCode.IllegalGeneration;
+            }
         }
 
         // The leader has all records of its own epoch, so most commits need no request.
@@ -72,6 +82,6 @@ internal sealed partial class InputCheck(BrokerOptions options, MetadataStore me
 
     [LoggerMessage(
         LogLevel.Warning,
-        "The offsets of {TransactionalId} are refused: the home lacks what it has read of {Topic}-{Partition} from offset {Offset} on")]
+        "The offsets of {TransactionalId} are refused: the home may lack what it has read of {Topic}-{Partition} from offset {Offset} on")]
     private static partial void LogRefused(ILogger logger, string transactionalId, string topic, int partition, long offset);
 }

@@ -21,6 +21,11 @@ internal static class BundleRoutes
     public static bool HasOtherEpochs(GatewayRequest r, string group) => OfId(r, group) is { } bundle
         && CommittedEpochs.Differ(r.Connection.Image!.Topics.GetValueOrDefault(bundle.LogClusterName), r.Tenant.View.Region);
 
+    /// <summary>Whether a group belongs to a bundle whose home is on Federation's brokers in another region.</summary>
+    public static bool ReadsMirrorOfBrokers(GatewayRequest r, string group) => OfId(r, group) is { } bundle
+        && r.Connection.Image!.Topics.GetValueOrDefault(bundle.LogClusterName) is { } log
+        && log.Home != r.Tenant.View.Region && !log.IsOnKafka(log.Home);
+
     /// <summary>The cluster of a bundle's home, or this region's without a bundle. Null while the bundle moves, or the home's address is unknown.</summary>
     public static UpstreamCluster? ClusterOf(GatewayRequest r, FederatedBundle? bundle) =>
         bundle is null || r.Connection.Image?.Topics.GetValueOrDefault(bundle.LogClusterName) is not { } log ? r.Cluster

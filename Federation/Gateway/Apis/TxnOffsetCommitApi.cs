@@ -53,6 +53,7 @@ internal sealed class TxnOffsetCommitApi : CoordinatorApi<TxnOffsetCommitRequest
             r.Connection.CheckedProducer = (request.TransactionalId, request.ProducerId);
         }
 
+        request.MirrorRegion = BundleRoutes.ReadsMirrorOfBrokers(r, request.GroupId) ? r.Tenant.View.Region.Name : "";
         if (BundleRoutes.HasOtherEpochs(r, request.GroupId))
         {
             CommittedEpochs.Remove(request);

@@ -30,6 +30,10 @@ public sealed partial class TxnOffsetCommitRequest
     [Field("0+")]
     public List<TxnOffsetCommitRequestTopic> Topics { get; set; } = [];
 
+    /// <summary>Not in Kafka: the region whose mirrors the client has read. A gateway sets it for the home of a bundle.</summary>
+    [Field("3+", Tag = FieldAttribute.FirstOwnTag, Tagged = "3+", Meaning = Meaning.Opaque)]
+    public string MirrorRegion { get; set; } = "";
+
     [KafkaStruct]
     public sealed partial class TxnOffsetCommitRequestTopic
     {

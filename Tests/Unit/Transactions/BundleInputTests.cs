@@ -32,8 +32,25 @@ public sealed class BundleInputTests
         Assert.Equal(expected, await CommitAsync(broker, id, new() { CommittedOffset = offset, CommittedLeaderEpoch = epoch }));
     }
 
+    [Theory]
+    [InlineData("ap", 2, ErrorCode.None)]
+    [InlineData("ap", 3, ErrorCode.IllegalGeneration)]
+    [InlineData("us", 3, ErrorCode.None)]
+    public async Task Without_an_epoch_it_refuses_later_offsets_from_that_mirror(string region, long offset, ErrorCode expected)
+    {
+        var topic = Guid.Empty;
+        await using var broker = await GroupNode.StartAsync(
+            configure: options => options with { ImportableEnd = (id, _, mirror) => (id, mirror) == (topic, "ap") ? 2 : long.MaxValue });
+        await broker.CreateTopic($"demo.{CommitLog.NamePrefix}app-");
+        topic = await broker.CreateTopic(Input);
+        Assert.Equal(expected, await CommitAsync(broker, "demo.app-job", new() { CommittedOffset = offset }, region));
+    }
+
     private static async Task<ErrorCode> CommitAsync(
-        GroupNode broker, string id, TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic.TxnOffsetCommitRequestPartition offset)
+        GroupNode broker,
+        string id,
+        TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic.TxnOffsetCommitRequestPartition offset,
+        string region = "")
     {
         var producer = new InitProducerIdResponse();
         await Wait.UntilAsync(
@@ -45,6 +62,7 @@ public sealed class BundleInputTests
             TransactionalId = id,
             ProducerId = producer.ProducerId,
             ProducerEpoch = producer.ProducerEpoch,
+            MirrorRegion = region,
             GroupId = "demo.app-group",
             Topics = [new() { Name = Input, Partitions = [offset] }],
         };

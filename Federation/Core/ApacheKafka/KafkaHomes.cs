@@ -217,6 +217,9 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
             yield break;
         }
 
+        // A home with an old disk may end before the replica starts.
+        yield return kafka.ReadOffsets(LogPlace.Start, out var starts);
+        kept.RemoveAll(range => starts[range.Partition] >= range.From);
         var home = new ReadReplicas(topic.Home, [topic.HomeId!.Value]);
         yield return home;
         if (home.Result is not [var replica] || kept.Exists(range => replica.Ends.ElementAtOrDefault(range.Partition) < range.From)

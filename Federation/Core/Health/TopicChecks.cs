@@ -19,7 +19,7 @@ public static class TopicChecks
         .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs)
             .Select(topic => MoveStuck(image, topic, image.BundleOf(topic), topic.Move!, nowMs)),
         .. image.Topics.Values.SelectMany(topic => topic.Forks.Where(static fork => fork.State == ForkState.Kept && fork.Waiting().Count > 0)
-            .Select(fork => ForkWaiting(topic, image.BundleOf(topic), fork))),
+            .Select(fork => ForkWaiting(topic, image.BundleOf(topic), image.CutBundleOf(topic) is not null, fork))),
         .. image.Topics.Values.SelectMany(static topic => topic.Cuts.Select(cut => topic.ForkInPlace(cut.Region)).OfType<TopicFork>().Select(fork => NotFollowing(topic, fork))),
         .. image.Topics.Values.SelectMany(topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(image, topic, report))),
         .. AutomaticFailovers(image),
@@ -83,13 +83,15 @@ public static class TopicChecks
         return $"See in `fed moves` what the move waits for. After `fed {command} --cancel`, {move.From} accepts writes again.";
     }
 
-    private static Finding ForkWaiting(FederatedTopic topic, FederatedBundle? bundle, TopicFork fork) => FindingKind.ForkWaiting.About(
+    private static Finding ForkWaiting(
+        FederatedTopic topic, FederatedBundle? bundle, bool hasCut, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),
         $"{topic.ClusterName} lacks {Records(fork.Waiting())} that the fork {fork.Topic} in {fork.Region} has",
         topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork)
             : bundle is not null ? $"If the application of bundle {bundle.Name} has computed these records from other topics of the bundle, it computes them again: "
                 + $"delete the fork with `fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. Only if they are its input: {HowToRestore(topic, fork)}"
                 + (fork.IsBeyondCut ? " The fork's transactions may be incomplete, so they are not appended: read them in the fork." : "")
+                + (hasCut ? "" : " With Apache Kafka, its groups may have skipped that input: check this before you delete the fork.")
             : HowToRestore(topic, fork) + (WriteGuards.GuardRules.WhyNotAppended(topic) is { } why ? $" But {why}." : ""))
         with { Partitions = fork.Waiting().Count };
 

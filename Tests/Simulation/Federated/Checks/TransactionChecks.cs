@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Checks;
@@ -27,9 +28,10 @@ internal static class TransactionChecks
 
     public static async Task RequireExactlyOnceAsync(World world, Round round, TopicLogs logs)
     {
-        bool IsExcused(object subject)
+        var forked = ForkedWithoutCut(world, round, logs);
+        bool IsExcused(object subject, bool isOfFork = false)
         {
-            if (round.HasUncutFailover && !world.History.Settled.Contains(subject) && world.History.Uncut.Add(subject))
+            if ((round.HasUncutFailover || isOfFork) && !world.History.Settled.Contains(subject) && world.History.Uncut.Add(subject))
             {
                 world.Story.Count("records excused: repeated or skipped by a bundle without a cut");
             }
@@ -46,7 +48,8 @@ internal static class TransactionChecks
         foreach (var record in logs.Records[input].Where(static record => record.Partition == 0))
         {
             var times = processed.Count(record.Equals);
-            var isRight = times == (record.Offset < offset ? 1 : 0) || IsExcused(record);
+            var isRight = times == (record.Offset < offset ? 1 : 0)
+                || IsExcused(record, times == 0 && forked.Exists(one => one.Input.Contains(record)));
             Invariant.Require("B3", isRight, $"the group is at {offset}, and {record} has {times} outputs");
             world.History.Settled.UnionWith(record.Offset < offset ? [record] : []);
         }
@@ -60,9 +63,23 @@ internal static class TransactionChecks
             // A truncation of the whole input lowers an offset to 0, also one that the commit log has forgotten. That skips nothing.
             var hasLostAllInput = world.History.Transactions.Exists(one =>
                 one.Input is [{ Offset: 0 } first, ..] && !logs.Records[input].Contains(first));
-            var isRight = found == kept || ((found, kept) == (0, -1) && hasLostAllInput) || IsExcused(group.Key);
+            var isRight = found == kept || ((found, kept) == (0, -1) && hasLostAllInput)
+                || IsExcused(group.Key, found > kept && group.Intersect(forked).Any(one => found <= one.Commit!.Value.Offset));
             Invariant.Require("B3", isRight, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
             world.History.Settled.UnionWith(group.Count() == BundleJob.CommitsPerGroup ? [group.Key] : []);
         }
+    }
+
+    /// <summary>
+    /// With Apache Kafka, offsets travel apart from their transactions. So a mirror returns those of the transactions that the home has
+    /// lost with a disk, also if no failover follows.
+    /// </summary>
+    private static List<Transaction> ForkedWithoutCut(World world, Round round, TopicLogs logs)
+    {
+        var isUncut = world.Plan.Has(Feature.ApacheKafka)
+            && world.Ledger.CutBundleOf(world.Ledger.Topics[world.Plan["app-output"].ClusterName]) is null;
+        return [.. world.History.Transactions.Where(one => isUncut && round.LosesDisks
+            && one is { Outcome: Outcome.Committed or Outcome.Unknown, Writes: [var output, ..] }
+            && !logs.Has(output) && round.MayFork(output))];
     }
 }

@@ -125,7 +125,9 @@ internal sealed class Round(World world)
                 var (before, now) = (known[topic], known[topic] = ledger.Topics.GetValueOrDefault(topic.ClusterName));
                 if (topic.Name == Plan.DeletedTopic)
                 {
-                    NoteDeletions(topic, isDeleted: now is null && (before is null || world.History.LedgerBeforeRestore is null));
+                    // The topic may be deleted and created again between two looks.
+                    var isGone = now is null || (before is { HomeId: not null } && now.HomeId is null);
+                    NoteDeletions(topic, isDeleted: isGone && (before is null || world.History.LedgerBeforeRestore is null));
                 }
 
                 if (before is null || now is null || before.HomeId != now.HomeId)

@@ -77,10 +77,15 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
             .Where(source => !topic.IsOnKafka(source.Region))
             .OrderByDescending(static source => source.Replica.Ends.Sum())
             .Select(static source => (RegionId?)source.Region).FirstOrDefault();
-        if (move.IsRestore && !_hasTriedBucket && TieredTopics.MayHaveRemoteRecords(topic))
+
+        // A partition without a log continues after its bucket's records when it is promoted, so the ledger's start has to include them.
+        var staysEmpty = !topic.IsOnKafka(topic.Home) && Enumerable.Range(0, topic.Partitions)
+            .Any(i => ends.ElementAtOrDefault(i) == 0 && sources.TrueForAll(source => source.Replica.Ends.ElementAtOrDefault(i) <= 0));
+        if ((move.IsRestore || staysEmpty) && !_hasTriedBucket && TieredTopics.MayHaveRemoteRecords(topic))
         {
             // Mirrors have the same records. So with one of them, producers do not wait long for a store that fails.
-            var restore = new RestoreLogs(topic) { MayFail = !IsWaiting && sources.Count > 0 };
+            var restore = move.IsRestore ? new RestoreLogs(topic) { MayFail = !IsWaiting && sources.Count > 0 }
+                : new RestoreLogs(topic) { MayFail = true, Limit = MirrorLimit };
             yield return restore;
             (_hasTriedBucket, HasChangedLog) = (true, true);
             if (restore is { Failure: null, Result: { Count: > 0 } restored })

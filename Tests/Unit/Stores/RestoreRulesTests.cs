@@ -139,18 +139,28 @@ public sealed class RestoreRulesTests
         Assert.EndsWith("If it fills as in the last 60 min, it is full in 5 h", evidence, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0, false, true)]
+    [InlineData(5, false, false)]
+    [InlineData(0, true, false)]
+    public void A_failover_asks_the_bucket_if_no_replica_has_records(long end, bool hasMirror, bool asks)
+    {
+        var topic = Restoring with { Partitions = 1, Mirrors = hasMirror ? [Us] : [], Move = Restoring.Move! with { From = new("ap") } };
+        Assert.Equal(asks, Gather(TimeSpan.Zero, topic, [end]).Calls.OfType<RegionCall.RestoreLogs>().Any());
+    }
+
     private static DescribeBucketResponse.BucketTopic Stored(Guid id) => new() { TopicId = id, Name = "demo.orders", Partitions = [new() { EndOffset = 100 }] };
 
     /// <summary>One attempt to gather, some time after the first. The mirror in us has 150 records, and cannot read them.</summary>
-    private static (List<RegionCall> Calls, RegionFailure? Failure) Gather(TimeSpan after)
+    private static (List<RegionCall> Calls, RegionFailure? Failure) Gather(TimeSpan after, FederatedTopic? topic = null, long[]? ends = null)
     {
         var (machine, outbox, calls) = (new RegionMachine(Eu, 1), new Outbox<RegionCall>(), new List<RegionCall>());
-        machine.Start(new Gathering(machine, Restoring).Run([]));
+        machine.Start(new Gathering(machine, topic ?? Restoring).Run(ends ?? []));
         for (var input = new RegionInput(FederationImage.Empty, null); !machine.IsIdle; outbox.Clear())
         {
             machine.Step(input, new(default(Instant) + after, 0), outbox);
             calls.AddRange(outbox.Effects);
-            input = (input with { Call = calls[^1], Result = null, Failure = null }) switch
+            input = (input with { Call = calls.LastOrDefault(), Result = null, Failure = null }) switch
             {
                 { Call: RegionCall.ReadReplicas } next => next with { Result = new ReplicaState[] { new(Id, "eu", 18, [150]) } },
                 { Call: RegionCall.RestoreLogs } next => next with { Result = new long[] { 100 } },

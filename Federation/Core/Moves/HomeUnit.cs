@@ -187,7 +187,7 @@ internal sealed class HomeUnit(
         {
             // If a client has written to the mirror, it has these offsets without the old home's last records.
             var mayDiffer = member.Topic.IsOnKafka(machine.Region) && member.Topic.KafkaBug != ApacheKafka.KafkaBug.DrainNotCompared;
-            yield return All.One(mayDiffer ? ReplicaChecks.NoteIfDiverged(member.Topic, machine.Region, member.Ends) : []);
+            yield return All.One(mayDiffer ? DivergedMirrors.NoteIfDiverged(member.Topic, machine.Region, member.Ends) : []);
             attempts.Drained.Add(member.Id);
         }
     }

@@ -74,7 +74,7 @@ internal sealed class LateMirrors(RegionMachine machine)
         yield return new All(topics.Select(topic => Check(mirror, topic, ends.GetValueOrDefault(topic.HomeId!.Value, []))), TopicsAtOnce);
     }
 
-    /// <summary>If the logs differ, <see cref="ReplicaChecks"/> tells the ledger. They are equal again after the repair.</summary>
+    /// <summary>If the logs differ, <see cref="DivergedMirrors"/> tells the ledger. They are equal again after the repair.</summary>
     private IEnumerable<RegionCall> Check(RegionId mirror, FederatedTopic topic, IReadOnlyList<long> ends)
     {
         ReplicaCut? found = null;

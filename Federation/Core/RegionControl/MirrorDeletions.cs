@@ -214,7 +214,7 @@ public sealed class MirrorDeletions
         if (compare.Result.Beyond(ends) is [var lacked, ..])
         {
             // The home copies the records back, or they become a fork.
-            yield return All.One(ReplicaChecks.NoteIfDiverged(topic, _machine.Region, ends));
+            yield return All.One(DivergedMirrors.NoteIfDiverged(topic, _machine.Region, ends));
             yield return new Fail($"{topic.Home} lacks its records of partition {lacked.Partition} from offset {lacked.From} on");
         }
     }

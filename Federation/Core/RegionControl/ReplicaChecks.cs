@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
-using Federation.Core.Mirroring;
 using Federation.Core.Verification;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -41,13 +40,13 @@ public sealed class ReplicaChecks
     private volatile ImmutableHashSet<Guid> _held = [];
     private volatile ImmutableHashSet<Guid> _uncompared = [];
     private Instant? _firstAnswer;
-    private long _rounds;
 
     /// <summary>Checks the region's topics regularly.</summary>
     public ReplicaChecks(RegionMachine machine, HomeTasks tasks)
     {
         (_machine, _tasks, Late) = (machine, tasks, new(machine));
-        machine.Repeat(Watch, Interval);
+        var diverged = new DivergedMirrors(machine);
+        machine.Repeat(() => Watch(diverged), Interval);
     }
 
     /// <summary>Checks the region's topics once, for a broker that starts. It must not accept writes to a topic until <see cref="IsHeld"/> is false.</summary>
@@ -74,7 +73,7 @@ public sealed class ReplicaChecks
     /// <summary>Also those of other regions: a ledger from a backup may not know that this region has them.</summary>
     private static List<FederatedTopic> TopicsOf(FederationImage image) => [.. image.Topics.Values.Where(static topic => topic.HomeId is not null)];
 
-    private IEnumerable<RegionCall> Watch()
+    private IEnumerable<RegionCall> Watch(DivergedMirrors diverged)
     {
         var image = _machine.Image;
         if (TopicsOf(image) is not { Count: > 0 } topics)
@@ -88,7 +87,7 @@ public sealed class ReplicaChecks
         yield return All.One(Check(round));
         if (round.Own is { Failure: null, Result: not null })
         {
-            yield return All.One(FindDiverged(round));
+            yield return All.One(diverged.Find(round.Topics, round.Replicas));
             yield return All.One(CheckForks()) with { MayFail = true };
             yield return new All(round.Topics.Where(topic => LacksPartitions(round, topic)).Select(Grow), AtOnce: 1) { MayFail = true };
         }
@@ -290,36 +289,6 @@ public sealed class ReplicaChecks
         }
     }
 
-    /// <summary>The link stops a mirror whose last batch differs from the home's. It also stops for other reasons, so the logs are compared.</summary>
-    private IEnumerable<RegionCall> FindDiverged(Round round)
-    {
-        // The report has the mirrors of the whole region. So its clusters take turns, and the work does not grow with their number.
-        var (region, clusters) = (_machine.Region, _machine.Image.ClustersOf(_machine.Region));
-        if (clusters[(int)(_rounds++ % clusters.Count)].Name != _machine.Image.ViewedCluster(region))
-        {
-            yield break;
-        }
-
-        var mirrored = round.Topics.FindAll(topic => topic.Mirrors.Contains(region) && !topic.IsCutDue(region) && topic.Bug != PlantedBug.DivergedMirrorStays);
-        if (mirrored.Count == 0)
-        {
-            yield break;
-        }
-
-        var links = new ReadReports([region]);
-        yield return links;
-
-        // A link that has found a client's write on Apache Kafka opens the mirror again, and fails no more until the home gets a record.
-        foreach (var topic in mirrored.Where(topic => links.Result.Of(topic, region)
-            .Any(mirror => mirror.State == MirrorState.Failed || (mirror.Fault == MirrorFault.Diverged && topic.IsOnKafka(region)))))
-        {
-            if (IsCurrent(topic) && round.Replicas.GetValueOrDefault(topic.HomeId!.Value) is { IsComplete: true } own)
-            {
-                yield return All.One(NoteIfDiverged(topic, region, own.Ends)) with { MayFail = true };
-            }
-        }
-    }
-
     /// <summary>
     /// The first step of each failover. A ledger from a backup may give it an epoch in which the new home has already accepted writes. The
     /// cluster would refuse to go back, so the failover gets a higher epoch.
@@ -336,29 +305,6 @@ public sealed class ReplicaChecks
                     new FederationCommand.NoteNewerEpoch(used.Tenant.Name, used.Name, id, epoch + 1, region) { IsBeforeStart = true });
                 yield return new Fail($"the cluster of {region} has already used the fencing epoch {epoch} of topic {used.Name}");
             }
-        }
-    }
-
-    /// <summary>Tells the ledger if the home has other records than the region's replica.</summary>
-    internal static IEnumerable<RegionCall> NoteIfDiverged(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends)
-    {
-        var compare = new Compare(topic, new(region, topic.FencingEpoch, [.. ends]), ends);
-        yield return compare;
-        var diverged = new List<OffsetRange>();
-        foreach (var range in compare.Result.Beyond(ends))
-        {
-            // If the home has no records there, it is behind, and copies them back when it finds out. It copies none from Apache Kafka.
-            var probe = new ProbeLog(topic.Home, topic, range.Partition, range.From);
-            yield return probe;
-            if (probe.Result.Batch is not null || topic.IsOnKafka(region))
-            {
-                diverged.Add(range);
-            }
-        }
-
-        if (diverged.Count > 0)
-        {
-            yield return new Execute(new FederationCommand.NoteDiverged(topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, region, ends.Count, diverged));
         }
     }
 

@@ -505,6 +505,19 @@ public sealed class RegionMachineTests
         Assert.True(_ledger.Orders.FencingEpoch > epoch);
     }
 
+    [Theory]
+    [InlineData(9, 1, false)]
+    [InlineData(9, 6, true)]
+    [InlineData(10, 6, false)]
+    public void A_mirror_on_Kafka_is_compared_if_it_stays_one_offset_ahead_of_an_idle_home(long homeEnd, int seconds, bool isCompared)
+    {
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders.WithKafkaReplica(Us, new(Us, OrdersId, IsFilling: false)));
+        (_epoch, _ends[Eu], _link) = (1, [homeEnd, 7], [new("demo.orders", 0, "eu", "us", MirrorState.Following, 9, 10, 0, null)]);
+        _ = new ReplicaChecks(_machine, new HomeTasks(new(Us, 1), compares: true));
+        _driver.Run(_ledger, seconds, call => (call as RegionCall.Compare)?.Cut ?? Answer(call));
+        Assert.Equal(isCompared, _calls.OfType<RegionCall.Compare>().Any());
+    }
+
     private void BeginFailover()
     {
         _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));

@@ -25,7 +25,9 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await advice.RepairAsync();
         if (round.LosesDisks || round.Has(Fault.OldLedger) || round.Has(Fault.DirectWrites) || round.Has(Fault.WritesToMirror))
         {
-            await Task.Delay(round.Has(Fault.DirectWrites) ? 2 * NoticeMs : NoticeMs);
+            // A mirror on Apache Kafka that is one offset ahead takes two checks, and a region's clusters take turns.
+            var checks = round.LosesDisks && world.Plan.Has(Feature.ApacheKafka) ? 5 : round.Has(Fault.DirectWrites) ? 2 : 1;
+            await Task.Delay(checks * NoticeMs);
             await advice.RepairAsync();
         }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Federation.Core.Clients;
 
@@ -17,6 +18,10 @@ public sealed record ClientSwitch(string? Principal, string? From, string To, Im
 
     /// <summary>A drill has made it, and ends no other switch.</summary>
     public bool IsDrill { get; init; }
+
+    /// <summary>The regions in which the switches that this one has replaced may have left clients; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Via { get; init; }
 
     internal bool Covers(string? principal) => (Principal ?? principal) == principal && (principal is null || !Except.Contains(principal));
 }
@@ -103,7 +108,9 @@ public sealed record ClientRoutes(
         bool IsReplaced(ClientSwitch rule) => added.Except.IsEmpty
             && (added.From is null ? added.Covers(rule.Principal) : (rule.Principal, rule.From) == (added.Principal, added.From));
 
-        return WithOrigins(origins) with { Switches = Switches.RemoveAll(IsReplaced).Add(added) };
+        var via = Switches.Where(IsReplaced).SelectMany(static rule => (rule.Via ?? []).Append(rule.IsReturn ? rule.From! : rule.To))
+            .Except([added.To]).ToList();
+        return WithOrigins(origins) with { Switches = Switches.RemoveAll(IsReplaced).Add(added with { Via = via is [] ? null : via }) };
     }
 
     internal ClientRoutes WithOrigins(IEnumerable<ClientOrigin> more) =>

@@ -86,6 +86,7 @@ internal abstract record ClientWish(string? Principal)
                 // A region on their way may still have members, if it was cut off when they were sent on.
                 var visited = Enumerable.Range(1, routes.Switches.Length).Where(count => routes.Switches[count - 1].Covers(principal))
                     .Select(count => (routes with { Switches = routes.Switches[..count] }).RegionOf(principal, origin.Region))
+                    .Concat(routes.Switches.Where(rule => rule.Covers(principal)).SelectMany(static rule => rule.Via ?? []))
                     .Where(region => regions.Contains(region) && !routes.Serves(principal, region) && after.Serves(principal, region));
                 var left = visited.Prepend(present).Where(region => regions.Contains(usual) && after.RegionOf(principal, region) != usual);
 

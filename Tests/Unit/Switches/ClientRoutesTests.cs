@@ -9,6 +9,17 @@ public sealed class ClientRoutesTests
     private static readonly string[] Regions = ["eu", "us", "ap"];
     private ClientRoutes _routes = ClientRoutes.None;
 
+    [Theory]
+    [InlineData("eu", "eu eu ap")]
+    [InlineData("ap", "eu eu eu")]
+    public void Back_also_empties_the_region_of_a_switch_that_a_later_one_has_replaced(string second, string expected)
+    {
+        Do(new ClientWish.Switch(null, null, "us"), Client("shop", "eu"));
+        Do(new ClientWish.Switch(null, null, second));
+        Do(new ClientWish.Back(null, null));
+        Assert.Equal(expected, Of("shop"));
+    }
+
     [Fact]
     public void Back_sends_each_principal_to_where_it_was_and_then_ends()
     {

@@ -25,10 +25,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await advice.RepairAsync();
         if (round.LosesDisks || round.Has(Fault.OldLedger) || round.Has(Fault.DirectWrites) || round.Has(Fault.WritesToMirror))
         {
-            // A mirror on Apache Kafka that is one offset ahead takes two checks, and a region's clusters take turns.
-            var checks = round.LosesDisks && world.Plan.Has(Feature.ApacheKafka) ? 5 : round.Has(Fault.DirectWrites) ? 2 : 1;
-            await Task.Delay(checks * NoticeMs);
-            await advice.RepairAsync();
+            await AwaitNoticeAsync(round);
         }
 
         await applications.CreateLocalTopicsAsync();
@@ -102,5 +99,20 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
             world.Story.Count("moves of the tenant with a fork");
             await advice.RepairAsync();
         }
+    }
+
+    /// <summary>If the tenant's move ends meanwhile, links begin again, and have to notice a difference once more.</summary>
+    private async Task AwaitNoticeAsync(Round round)
+    {
+        // A mirror on Apache Kafka that is one offset ahead takes two checks, and a region's clusters take turns.
+        var mayBeAhead = (round.LosesDisks && world.Plan.Has(Feature.ApacheKafka)) || round.Has(Fault.WritesToMirror);
+        List<ClusterPlan> clusters;
+        do
+        {
+            clusters = [.. world.Plan.Regions.Select(region => world.ClusterIn(region))];
+            await Task.Delay(NoticeMs * (mayBeAhead ? 5 : round.Has(Fault.DirectWrites) ? 2 : 1));
+            await advice.RepairAsync();
+        }
+        while (!clusters.SequenceEqual(world.Plan.Regions.Select(region => world.ClusterIn(region))));
     }
 }

@@ -149,7 +149,7 @@ internal sealed partial class TenantFile
                 }
             }
         }
-        catch (Exception e) when (e is YamlException or InvalidOperationException)
+        catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException { ParamName: "parser" })
         {
             // JSON is YAML too, and may be indented with tabs.
             var (index, cause) = text.Split('\n').Select(YamlProblem.OfLine).Index().FirstOrDefault(static found => found.Item is not null);

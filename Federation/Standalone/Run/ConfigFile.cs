@@ -128,7 +128,7 @@ internal sealed partial class ConfigFile
                 file.Add((int)root.Start.Line, "settings are expected, as `region: eu-west`");
             }
         }
-        catch (Exception e) when (e is YamlException or InvalidOperationException)
+        catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException { ParamName: "parser" })
         {
             var reasons = YamlMistakes.Find(text);
             foreach (var (line, message) in reasons)

@@ -41,6 +41,9 @@ public sealed class ZoneReaderTests
     }
 
     [Fact]
+    public void A_colon_before_a_name_is_a_mistake() => Assert.NotEmpty(Read("gateway:\n : client-zones:\n    a: [10.0.0.0/8]\n").Mistakes);
+
+    [Fact]
     public void A_table_without_a_zone_is_a_warning() =>
         Assert.False(Assert.Single(Read("gateway: {client-zones: {a: [10.0.0.0/8]}}").Mistakes).PreventsStart);
 

@@ -43,7 +43,8 @@ internal sealed class ImportOffsetsApi(
         {
             var topic = TopicOf(image, asked.Topic, asked.TopicId);
             var isImportable = topic is not null && asked.Offset <= options.ImportableEnd(topic.Id, asked.Partition, request.SourceRegion);
-            var reached = isImportable && ends.TryGetValue(new(asked.Topic, asked.Partition), out var end) ? Math.Min(asked.Offset, end) : -1;
+            var reached = isImportable && ends.TryGetValue(new(asked.Topic, asked.Partition), out var end)
+                ? Math.Min(asked.Offset, end) : -1;
 
             // The offsets of a commit log are not sent again.
             reached = replaces && reached < 0 && topic is not null ? asked.Offset : reached;

@@ -152,7 +152,8 @@ public sealed class RestoreRulesTests
     private static DescribeBucketResponse.BucketTopic Stored(Guid id) => new() { TopicId = id, Name = "demo.orders", Partitions = [new() { EndOffset = 100 }] };
 
     /// <summary>One attempt to gather, some time after the first. The mirror in us has 150 records, and cannot read them.</summary>
-    private static (List<RegionCall> Calls, RegionFailure? Failure) Gather(TimeSpan after, FederatedTopic? topic = null, long[]? ends = null)
+    private static (List<RegionCall> Calls, RegionFailure? Failure) Gather(
+        TimeSpan after, FederatedTopic? topic = null, long[]? ends = null)
     {
         var (machine, outbox, calls) = (new RegionMachine(Eu, 1), new Outbox<RegionCall>(), new List<RegionCall>());
         machine.Start(new Gathering(machine, topic ?? Restoring).Run(ends ?? []));

@@ -433,11 +433,12 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
                 }
 
                 var text = new StringBuilder();
-                if (!Write(response, text, "") || late.IsCancellationRequested)
+                if (!Write(response, text, ""))
                 {
                     return text.ToString();
                 }
 
+                Assert.False(late.IsCancellationRequested, $"{key} version {version} keeps getting a retriable error:\n{text}");
                 await Task.Delay(20);
             }
         }

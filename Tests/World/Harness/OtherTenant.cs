@@ -18,6 +18,8 @@ internal sealed class OtherTenant : IAsyncDisposable
     /// <summary>The id of its member of a share group.</summary>
     public const string Member = "AAAAAAAAAAAAAAAAAAAAAQ";
 
+    private static readonly TimeSpan CloseLimit = TimeSpan.FromSeconds(30);
+
     private readonly byte[] _marker;
     private readonly byte[] _markerText;
     private readonly string _name;
@@ -25,9 +27,11 @@ internal sealed class OtherTenant : IAsyncDisposable
     private readonly Prng _chance;
     private readonly IReadOnlyList<string> _topics;
     private readonly IReadOnlyList<string> _groups;
+    private readonly List<IClient> _clients = [];
     private Task _acting = Task.CompletedTask;
     private volatile bool _isStopping;
     private int _actions;
+    private int _lastAction = -1;
 
     private OtherTenant(byte[] marker, ClientConfig client, Prng chance, IReadOnlyList<string> topics, IReadOnlyList<string> groups)
     {
@@ -86,7 +90,10 @@ internal sealed class OtherTenant : IAsyncDisposable
     public async Task<int> StopAsync()
     {
         _isStopping = true;
-        await _acting;
+        (var acting, _acting) = (_acting, Task.CompletedTask);
+        await Wait.UntilAsync(() => Task.FromResult(acting.IsCompleted), () => $"the other tenant's action {_lastAction} does not end");
+        await CloseAsync();
+        await acting;
         return _actions;
     }
 
@@ -94,24 +101,25 @@ internal sealed class OtherTenant : IAsyncDisposable
 
     private async Task ActAsync(bool isHostile)
     {
-        using var admin = new AdminClientBuilder(_client).SetLogHandler((_, _) => { }).Build();
+        var admin = Keep(new AdminClientBuilder(_client).SetLogHandler((_, _) => { }).Build());
         var member = new ConsumerConfig(_client.ToDictionary(static setting => setting.Key, static setting => setting.Value))
         {
             GroupId = isHostile ? _groups[0] : Own(_groups[0]),
         };
-        using var consumer = new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build();
+        var consumer = Keep(new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build());
         consumer.Subscribe(isHostile ? _topics : _topics.Select(Own));
         var modern = new ConsumerConfig(member.ToDictionary()) { GroupId = isHostile ? _groups[1] : Own(_groups[1]), GroupProtocol = GroupProtocol.Consumer };
-        using var modernConsumer = new ConsumerBuilder<byte[], byte[]>(modern).SetLogHandler((_, _) => { }).Build();
+        var modernConsumer = Keep(new ConsumerBuilder<byte[], byte[]>(modern).SetLogHandler((_, _) => { }).Build());
         modernConsumer.Subscribe("^.*");
-        using var producer = new ProducerBuilder<byte[], byte[]>(new ProducerConfig(_client) { MessageTimeoutMs = 5_000, LingerMs = 0 }).SetLogHandler((_, _) => { }).Build();
+        var plain = new ProducerConfig(_client) { MessageTimeoutMs = 5_000, LingerMs = 0 };
+        var producer = Keep(new ProducerBuilder<byte[], byte[]>(plain).SetLogHandler((_, _) => { }).Build());
         var transactional = new ProducerConfig(_client.ToDictionary(static setting => setting.Key, static setting => setting.Value)) { TransactionalId = member.GroupId };
-        using var transactions = new ProducerBuilder<byte[], byte[]>(transactional).SetLogHandler((_, _) => { }).Build();
+        var transactions = Keep(new ProducerBuilder<byte[], byte[]>(transactional).SetLogHandler((_, _) => { }).Build());
         transactions.InitTransactions(Wait.Limit);
         transactions.BeginTransaction();
 
         // A member's offsets would be refused during each rebalance, and those of a deleted topic would be retried.
-        using var outsider = new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build();
+        var outsider = Keep(new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build());
         var kept = Own(isHostile ? "hostile" : "active");
         await admin.CreateTopicsAsync([new TopicSpecification { Name = kept, NumPartitions = 1, ReplicationFactor = 1 }]);
         await using var worker = await JoinShareGroupAsync(QueueOf(member.GroupId), kept);
@@ -121,7 +129,7 @@ internal sealed class OtherTenant : IAsyncDisposable
             var group = OneOf(_groups, isHostile);
             try
             {
-                switch (_chance.Next(8))
+                switch (_lastAction = _chance.Next(8))
                 {
                     case 0:
                         await admin.CreateTopicsAsync([new TopicSpecification { Name = topic, NumPartitions = 1 + _chance.Next(3), ReplicationFactor = 1 }]);
@@ -156,9 +164,33 @@ internal sealed class OtherTenant : IAsyncDisposable
 
             Interlocked.Increment(ref _actions);
         }
+    }
 
-        // With the consumer protocol, librdkafka's Dispose waits for ever if the application has not taken the last assignment yet.
-        modernConsumer.Close();
+    private T Keep<T>(T client)
+        where T : IClient
+    {
+        _clients.Add(client);
+        return client;
+    }
+
+    /// <summary>librdkafka can wait for ever when it closes a consumer whose topic was just deleted (its issue 4362).</summary>
+    private async Task CloseAsync()
+    {
+        var closed = Task.WhenAll(_clients.ConvertAll(static client => Task.Run(() =>
+        {
+            // With the consumer protocol, Dispose alone waits until the application has taken the last assignment.
+            (client as IConsumer<byte[], byte[]>)?.Close();
+            client.Dispose();
+        })));
+        _clients.Clear();
+        try
+        {
+            await closed.WaitAsync(CloseLimit);
+        }
+        catch (TimeoutException)
+        {
+            TestContext.Current.AddWarning("librdkafka does not close a client of the other tenant");
+        }
     }
 
     /// <summary>Joins a share group, and opens a share session. It lasts as long as the connection. Confluent.Kafka has no share consumer.</summary>

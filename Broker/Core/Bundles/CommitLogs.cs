@@ -36,5 +36,12 @@ public sealed class CommitLogs
     /// <summary>The commit logs of the tenant that has a topic.</summary>
     public IEnumerable<TopicImage> OfTenantOf(string topic) => _byTenant[TenantOf(topic)].Select(static bundle => bundle.Log);
 
+    /// <summary>
+    /// Whether a coordinator can give up a prepared commit, because its bundle has another home. No topic may accept its abort markers: the
+    /// other home could still copy them, although it commits the transaction.
+    /// </summary>
+    internal static bool HasLeft(TopicImage log, IEnumerable<TopicPartition> written, ClusterImage image) =>
+        log.HasAnotherHome && written.All(one => one.Topic == TopicNames.ConsumerOffsets || image.Find(one.Topic)?.HasAnotherHome != false);
+
     private static string TenantOf(string name) => QualifiedName.Parse(name).Tenant;
 }

@@ -40,8 +40,8 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
     public long? HomeSince(string transactionalId) => _bundles.Logs.WithPrefixOf(transactionalId) is { } log ? CommitLogs.HomeSince(log) : null;
 
     /// <summary>
-    /// Returns NONE when the commit markers may be written, and PRODUCER_FENCED if another home has decided about the transaction. While the bundle is elsewhere, it waits: a
-    /// move may be cancelled.
+    /// Returns NONE when the commit markers may be written, and PRODUCER_FENCED if another home decides about the transaction. During a
+    /// move, it waits, because the move may be cancelled.
     /// </summary>
     /// <param name="isAbandoned">Whether the coordinator has stopped. Then the result is NOT_COORDINATOR.</param>
     public async Task<ErrorCode> RecordAsync(TransactionMarkers markers, Func<bool> isAbandoned)
@@ -53,7 +53,8 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
                 return ErrorCode.None;
             }
 
-            var error = log.Mirror is not null ? ErrorCode.NotLeaderOrFollower
+            var error = CommitLogs.HasLeft(log, markers.Partitions, _metadata.Image) ? ErrorCode.ProducerFenced
+                : log.Mirror is not null ? ErrorCode.NotLeaderOrFollower
                 : CommitLogs.HomeSince(log) != markers.HomeSince ? ErrorCode.ProducerFenced
                 : await TryAsync(markers, log, attempt > 1 || log.Configs.ContainsKey("rpo.max") ? _slow : _fast).ConfigureAwait(false);
             if (error is ErrorCode.None or ErrorCode.ProducerFenced)

@@ -20,9 +20,6 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     private const string TopicName = "__consumer_offsets";
     private const int MaxWaitMs = 500;
     private const long EarliestTimestamp = -2;
-
-    // Offsets that are committed in a transaction count only after the transaction has committed.
-    private const sbyte ReadCommitted = 1;
     private const int MaxPartitionBytes = 1024 * 1024;
     private const int MaxBytes = 8 * 1024 * 1024;
 
@@ -36,6 +33,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<int, ReadPosition> _positions = [];
+    private readonly Dictionary<int, OpenCommits> _open = [];
     private readonly Dictionary<int, long> _newestMs = [];
     private readonly HashSet<int> _finished = [];
     private readonly HashSet<int> _atEnd = [];
@@ -61,11 +59,12 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     /// <summary>Whether the last read has reached the end of each partition with a leader.</summary>
     public bool IsAtEnd => _leaders.Count > 0 && _atEnd.Count == _leaders.Count;
 
-    /// <summary>How far each partition has been read.</summary>
-    public IReadOnlyDictionary<int, ReadPosition> Positions => _positions;
+    /// <summary>Where another reader can continue: after what has been read, or at the first open transaction.</summary>
+    public IReadOnlyDictionary<int, ReadPosition> Positions =>
+        _positions.ToDictionary(static one => one.Key, one => _open[one.Key].Start ?? one.Value);
 
     /// <summary>Continues where an earlier reader stopped.</summary>
-    public void Seek(int partition, ReadPosition position) => _positions[partition] = position;
+    public void Seek(int partition, ReadPosition position) => (_positions[partition], _open[partition]) = (position, new());
 
     /// <summary>
     /// Finds the topic and its leaders. False: the cluster has no consumer groups yet, or see <see cref="IsHidden"/>.
@@ -88,6 +87,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
         foreach (var partition in topic.Partitions)
         {
             _positions.TryAdd(partition.PartitionIndex, default);
+            _open.TryAdd(partition.PartitionIndex, new());
         }
 
         return true;
@@ -153,7 +153,6 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
                 MinBytes = 1,
                 MaxBytes = MaxBytes,
                 SessionEpoch = -1,
-                IsolationLevel = ReadCommitted,
                 Topics =
                 [
                     new()
@@ -182,7 +181,14 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
             {
                 IsHidden |= partition.ErrorCode == (short)ErrorCode.TopicAuthorizationFailed;
                 var position = _positions[partition.PartitionIndex];
-                _positions[partition.PartitionIndex] = start >= 0 ? position with { Offset = start, LastEpoch = null } : Read(partition, position, commits);
+                if (start >= 0)
+                {
+                    Seek(partition.PartitionIndex, position with { Offset = start, LastEpoch = null });
+                }
+                else
+                {
+                    _positions[partition.PartitionIndex] = Read(partition, position, commits);
+                }
             }
 
             isCurrent &= (ErrorCode)partition.ErrorCode is ErrorCode.None or ErrorCode.OffsetOutOfRange;
@@ -207,37 +213,17 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     {
         var (next, epoch) = (position.Offset, position.LastEpoch);
         var newestMs = _newestMs.GetValueOrDefault(partition.PartitionIndex);
-        var aborted = new AbortedRecords(partition.AbortedTransactions);
         var batches = new RecordBatchReader(partition.Records.Memory.Span);
         while (batches.MoveNext())
         {
-            if (!aborted.Contains(batches.Current) && !batches.Header.IsControl)
-            {
-                using var reader = new RecordReader(batches.Current);
-                while (reader.MoveNext())
-                {
-                    if (reader.Offset >= next && !reader.Key.IsNull && ReadCommit(reader.Key.Span, reader.Value) is { } commit && IsNew(commit, reader.Timestamp, position))
-                    {
-                        lock (_times)
-                        {
-                            commit = _times.Next(commit, TopicId, reader.Offset);
-                        }
-
-                        commits.Add(Qualified(batches.Header.IsTransactional ? commit with { IsTransactional = true } : commit));
-                    }
-                }
-            }
-
+            ReadBatch(batches.Current, _open[partition.PartitionIndex], position with { Offset = next, LastEpoch = epoch }, commits);
             next = Math.Max(next, batches.Header.NextOffset);
             epoch = batches.Header.PartitionLeaderEpoch >= 0 ? batches.Header.PartitionLeaderEpoch : null;
             newestMs = Math.Max(newestMs, batches.Header.MaxTimestamp);
         }
 
         _newestMs[partition.PartitionIndex] = newestMs;
-
-        // Records after the beginning of an open transaction cannot be read yet.
-        var end = partition.LastStableOffset >= 0 ? partition.LastStableOffset : partition.HighWatermark;
-        if (partition.ErrorCode != 0 || next < end)
+        if (partition.ErrorCode != 0 || next < partition.HighWatermark)
         {
             return position with { Offset = next, LastEpoch = epoch };
         }
@@ -245,6 +231,43 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
         _finished.Add(partition.PartitionIndex);
         _atEnd.Add(partition.PartitionIndex);
         return new(next, Math.Max(position.ReadUntilMs, newestMs)) { LastEpoch = epoch };
+    }
+
+    private void ReadBatch(ReadOnlySpan<byte> batch, OpenCommits open, ReadPosition position, List<GroupCommit> commits)
+    {
+        var header = new RecordBatchHeader(batch);
+        if (TransactionMarker.TryRead(batch, out var marker))
+        {
+            open.End(header.ProducerId, marker.IsCommit).ForEach(ended => Accept(ended.Commit, ended.Offset));
+        }
+
+        using var reader = new RecordReader(batch);
+        while (!header.IsControl && reader.MoveNext())
+        {
+            if (reader.Offset < position.Offset || reader.Key.IsNull || ReadCommit(reader.Key.Span, reader.Value) is not { } commit
+                || !IsNew(commit, reader.Timestamp, position))
+            {
+                continue;
+            }
+
+            if (header.IsTransactional)
+            {
+                open.Add(header.ProducerId, position, commit, reader.Offset);
+            }
+            else
+            {
+                Accept(commit, reader.Offset);
+            }
+        }
+
+        void Accept(GroupCommit commit, long offset)
+        {
+            open.Replace(commit, offset);
+            lock (_times)
+            {
+                commits.Add(Qualified(_times.Next(commit, TopicId, offset)));
+            }
+        }
     }
 
     /// <summary>

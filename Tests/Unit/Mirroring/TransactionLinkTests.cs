@@ -244,6 +244,52 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         Assert.Equal(7, Assert.Single(commits).Offset);
     }
 
+    [Fact]
+    public async Task Offsets_pass_an_open_transaction_and_the_next_reader_gets_that_one()
+    {
+        var (slow, fast) = (await BeginAsync("slow"), await BeginAsync("fast"));
+        await slow.CommitOffsetAsync(5);
+        await fast.CommitOffsetAsync(7);
+        await fast.EndAsync(commit: true);
+        await using var log = new OffsetsLog(new([_eu.Address]), "test");
+        Assert.Equal(7, await NextOffsetAsync(log));
+
+        await slow.CommitOffsetAsync(9);
+        Assert.Empty((await log.ReadAsync()).Commits);
+        await using var next = new OffsetsLog(new([_eu.Address]), "test");
+        log.Positions.ToList().ForEach(position => next.Seek(position.Key, position.Value));
+        await slow.EndAsync(commit: true);
+        Assert.Equal((9, 9), (await NextOffsetAsync(log), await NextOffsetAsync(next)));
+    }
+
+    [Fact]
+    public async Task A_prepared_commit_ends_when_its_bundle_has_another_home()
+    {
+        var create = new CreateTopicsRequest { TimeoutMs = 60_000 };
+        create.Topics.Add(new() { Name = $"demo.{CommitLog.NamePrefix}app-", NumPartitions = 1, ReplicationFactor = 1 });
+        var log = (await _eu.AskAsync<CreateTopicsRequest, CreateTopicsResponse>(create)).Topics[0].TopicId;
+        var producer = await BeginAsync("app-job");
+        await producer.CommitOffsetAsync(5);
+        var cluster = new KafkaHomeCluster([_eu.Address], Clock.System);
+        await cluster.AlterHomeAsync(log, new(_us.Id, 1, HomeStep.Fenced, []), [], _limit.Token);
+        var ending = producer.TryEndAsync(commit: true);
+        await AwaitStateAsync("PrepareCommit");
+
+        await cluster.AlterHomeAsync(log, new(_us.Id, 2, HomeStep.None, []), [], _limit.Token);
+        await AwaitStateAsync("CompleteAbort");
+        Assert.NotEqual(ErrorCode.None, await ending);
+
+        Task AwaitStateAsync(string state) => UntilAsync(
+            () => _eu.AskAsync<ListTransactionsRequest, ListTransactionsResponse>(new() { StateFilters = [state] }),
+            static answer => answer.TransactionStates.Count == 1);
+    }
+
+    private async Task<long> NextOffsetAsync(OffsetsLog log)
+    {
+        Assert.True(await log.FindAsync());
+        return (await UntilAsync(async () => (await log.ReadAsync()).Commits, static read => read.Count > 0))[^1].Offset;
+    }
+
     private async Task SetRpoAsync() => await _eu.AskAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(new()
     {
         Resources = [new() { ResourceType = 2, ResourceName = Topic, Configs = [new() { Name = "rpo.max", Value = "0" }] }],

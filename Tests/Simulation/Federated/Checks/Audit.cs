@@ -57,6 +57,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await (applications.Member is { } member ? _replicas.OffsetsAsync(member) : Task.CompletedTask);
         await (world.Plan.Has(Feature.Groups) ? _replicas.IdleGroupAsync(world.Plan["orders"]) : Task.CompletedTask);
         await (applications.Followers?.RequireCaughtUpAsync(after) ?? Task.CompletedTask);
+        await TransactionChecks.RequireNonePreparedAsync(world);
         await _settings.RequireUnchangedAsync();
         await new DeletionChecks(world, round).RequireAsync();
         await (applications.Schemas is { } schemas ? schemas.RequireAsync(round) : Task.CompletedTask);

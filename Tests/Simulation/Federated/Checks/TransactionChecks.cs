@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Checks;
@@ -6,6 +7,20 @@ namespace Tests.Simulation.Federated.Checks;
 /// <summary>Transactions are whole (N10, B1), and a bundle processes each input once (B2, B3).</summary>
 internal static class TransactionChecks
 {
+    /// <summary>A prepared transaction has no timeout, so its coordinator has to end it, wherever its topics are by now.</summary>
+    public static async Task RequireNonePreparedAsync(World world)
+    {
+        var request = new ListTransactionsRequest { StateFilters = ["PrepareCommit", "PrepareAbort"] };
+        foreach (var broker in world.Plan.Regions.SelectMany(region => world.BrokersOf(world.ClusterIn(region).Name)))
+        {
+            using var client = new KafkaClient(world, broker.Region) { Server = (broker, MachineConfig.BrokerPort) };
+            await World.EventuallyAsync("N10", async () =>
+                await client.SendAsync<ListTransactionsRequest, ListTransactionsResponse>(request, 0)
+                    is { TransactionStates: [var one, ..] }
+                    ? $"{one.TransactionalId} stays in {one.TransactionState} on {broker.Name}" : null);
+        }
+    }
+
     public static void RequireWhole(World world, Round round, TopicLogs logs)
     {
         foreach (var transaction in world.History.Transactions.Where(static one => one.Writes is [{ WasAudited: null }, ..]))

@@ -50,6 +50,9 @@ internal class KafkaClient(World world, string region) : IDisposable
     /// <summary>For how long it repeats a request; negative for a single attempt.</summary>
     public int DeliveryTimeoutMs { get; init; } = DefaultDeliveryTimeoutMs;
 
+    /// <summary>Whether the server has closed the connection since the last request.</summary>
+    public bool IsClosed => _stream is TcpStream { Ended.IsCancellationRequested: true };
+
     protected World World { get; } = world;
 
     public static bool IsRetriable(ErrorCode error) => Retriable.Contains(error);

@@ -58,6 +58,7 @@ internal sealed class Followers(World world)
     public FollowingClient Connect(int deliveryTimeoutMs)
     {
         _clients.Add(new(world, this) { DeliveryTimeoutMs = deliveryTimeoutMs });
+        World.Watch(_clients[^1].WatchConnectionsAsync());
         return _clients[^1];
     }
 

@@ -11,6 +11,7 @@ namespace Tests.Simulation.Federated.Following;
 internal sealed class FollowingClient(World world, Followers followers) : KafkaClient(world, followers.Seed)
 {
     private const int MetadataMaxAgeMs = 15_000;
+    private const int IdleMs = 15_000;
     private const sbyte Group = 0;
     private const sbyte Transaction = 1;
 
@@ -20,6 +21,7 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
     private readonly SortedSet<string> _topics = new(StringComparer.Ordinal);
     private Dictionary<int, Machine> _brokers = [];
     private long _refreshesMs;
+    private long _usedMs;
 
     /// <summary>The gateway of its last request, as it was when that request was sent.</summary>
     public GatewayView Last { get; private set; } = null!;
@@ -30,6 +32,27 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
 
     /// <summary>What a restart of the application does.</summary>
     public void ForgetEpochs() => _leaders.Clear();
+
+    /// <summary>A library asks for the brokers when one closes a connection, also while its application is idle.</summary>
+    public async Task WatchConnectionsAsync()
+    {
+        for (var usedMs = _usedMs; ; usedMs = _usedMs)
+        {
+            await Task.Delay(IdleMs);
+            if (usedMs != _usedMs || !_connections.Values.Any(static connection => connection.IsClosed))
+            {
+                continue;
+            }
+
+            using var probe = Connect(AnyBroker());
+            var answer = await probe.SendAsync<MetadataRequest, MetadataResponse>(new() { Topics = [] }, 12);
+            if (usedMs == _usedMs && answer is { Brokers.Count: > 0 })
+            {
+                _brokers = BrokersOf(answer);
+                _coordinators.Clear();
+            }
+        }
+    }
 
     public override void Dispose()
     {
@@ -47,14 +70,10 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
 
         if (!_connections.TryGetValue(broker, out var connection))
         {
-            _connections[broker] = connection = new(World, broker.Region)
-            {
-                Server = (broker, MachineConfig.SignInPort), Software = "apache-kafka-java", Access = followers.Access,
-                Zone = Server.Machine.Zone,
-            };
+            _connections[broker] = connection = Connect(broker);
         }
 
-        Last = new(World, broker);
+        (Last, _usedMs) = (new(World, broker), World.NowMs);
         return await connection.SendAsync<TRequest, TResponse>(request, version);
     }
 
@@ -90,7 +109,7 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
         AddPartitionsToTxnRequest one => CoordinatorAsync(Transaction, one.V3AndBelowTransactionalId),
         AddOffsetsToTxnRequest one => CoordinatorAsync(Transaction, one.TransactionalId),
         EndTxnRequest one => CoordinatorAsync(Transaction, one.TransactionalId),
-        _ => Task.FromResult<Machine?>(World.Random.Pick(_brokers.Values.Append(Server.Machine))),
+        _ => Task.FromResult<Machine?>(AnyBroker()),
     };
 
     /// <param name="validated">The epoch in which a consumer has checked its position. It has to do that again in another one.</param>
@@ -129,7 +148,7 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
             return;
         }
 
-        _brokers = answer.Brokers.ToDictionary(static broker => broker.NodeId, broker => MachineAt(broker.Host));
+        _brokers = BrokersOf(answer);
         _refreshesMs = World.NowMs + MetadataMaxAgeMs;
         foreach (var topic in answer.Topics)
         {
@@ -155,6 +174,16 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
         // Without an epoch, the Java client takes the leader, and forgets the epoch that it had.
         _leaders[partition] = new(node, epoch, leader?.Region ?? _brokers.Values.First().Region);
     }
+
+    private KafkaClient Connect(Machine broker) => new(World, broker.Region)
+    {
+        Server = (broker, MachineConfig.SignInPort), Software = "apache-kafka-java", Access = followers.Access, Zone = Server.Machine.Zone,
+    };
+
+    private Machine AnyBroker() => World.Random.Pick(_brokers.Values.Append(Server.Machine));
+
+    private Dictionary<int, Machine> BrokersOf(MetadataResponse answer) =>
+        answer.Brokers.ToDictionary(static broker => broker.NodeId, broker => MachineAt(broker.Host));
 
     private Machine MachineAt(string host) => World.Machines.Single(machine => $"{machine.Address}" == host);
 

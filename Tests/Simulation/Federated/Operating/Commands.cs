@@ -75,7 +75,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveTopic => 2,
         Command.MoveBundle => world.Plan.Has(Feature.Bundle) ? 3 : 0,
         Command.AlterBundle => world.Plan.Has(Feature.Bundle) ? 2 : 0,
-        Command.CleanUpTenant => OldCopies().Any() ? 3 : 0,
+        Command.CleanUpTenant => OldCopies().Any() ? 30 : 0,
         Command.Failover => TroubledHomes().Any() ? 25 : 0,
         Command.MoveTenant => FreeClusters().Any() ? 6 : 0,
 

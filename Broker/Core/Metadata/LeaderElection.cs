@@ -57,7 +57,6 @@ public static class LeaderElection
     /// </summary>
     public static PartitionImage LedAlone(PartitionImage partition) => LedUncleanlyBy(partition, partition.Leader) with
     {
-        IsUnconfirmed = false,
         LeaderChanges = partition.LeaderChanges + 1,
         PartitionEpoch = partition.PartitionEpoch + 1,
     };

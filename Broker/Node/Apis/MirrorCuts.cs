@@ -16,6 +16,8 @@ namespace Broker.Node.Apis;
 /// </summary>
 internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitions)
 {
+    private static readonly TimeSpan ConfirmationLimit = TimeSpan.FromSeconds(2);
+
     /// <summary>Removes all records from an offset on from a partition that this broker leads. Returns the refusal; null if no replica has such records now.</summary>
     public async Task<AppendOutcome?> RemoveAsync(Partition partition, long offset, long fencingEpoch)
     {
@@ -23,6 +25,9 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
         {
             return partition.CutMirror(offset, fencingEpoch);
         }
+
+        // Until all replicas have been in sync, each one keeps a copy of what it removes. If their logs agree, the fork is enough.
+        await ReplicaWait.UntilAsync(partitions.Options.Clock, () => !MayBeConfirmed(partition), ConfirmationLimit).ConfigureAwait(false);
 
         // While the store is down, consumers are not paused, and no leader epoch is used up.
         if (await ReadRemoteStateAsync(partition, offset).ConfigureAwait(false) is { } unread)
@@ -44,6 +49,9 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
             partition.ResumeConsumers();
         }
     }
+
+    private bool MayBeConfirmed(Partition partition) =>
+        partition.Assignment is { IsUnconfirmed: true } assignment && assignment.Replicas.All(metadata.Image.IsActive);
 
     /// <summary>Waits for what a truncation needs from the object store. That is valid only in the present leader epoch.</summary>
     private async Task<AppendOutcome?> ReadRemoteStateAsync(Partition partition, long offset) =>

@@ -232,8 +232,8 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
     /// </summary>
     private AppendOutcome? KeepAcknowledged(SegmentedLog log, PartitionReplica replica, long offset)
     {
-        // Before the leader of a mirror removes committed records, the region keeps them as a fork.
-        var losesCommitted = offset < replica.HighWatermark && Topic.Mirror is null;
+        // Before the leader of a mirror removes committed records, the region keeps them as a fork. That has only the leader's records.
+        var losesCommitted = offset < replica.HighWatermark && (Topic.Mirror is null || _divergedInEpoch >= 0);
         var mayBeAcknowledged = losesCommitted || Replication.Assignment is { IsUnconfirmed: true };
         var range = (log.Epochs.Latest, offset, log.NextOffset);
         if (!mayBeAcknowledged || offset >= log.NextOffset || _kept == range)

@@ -19,6 +19,21 @@ public sealed class KeptRecordsTests
         Assert.Equal((1, true), (alone.Leader, alone.IsUnconfirmed));
         Assert.True(Settle(alone, [1], 1, 2).IsUnconfirmed);
         Assert.False(Settle(alone, [1, 2], 1, 2).IsUnconfirmed);
+        Assert.Equal((true, false), (LeaderElection.LedAlone(alone).IsUnconfirmed, LeaderElection.LedAlone(usual).IsUnconfirmed));
+    }
+
+    [Fact]
+    public async Task A_replica_that_has_diverged_keeps_its_records_when_its_region_becomes_a_mirror()
+    {
+        await using var pair = new ReplicaPair();
+        pair.Elect(1, 1);
+        await PartitionWorld.AppendAsync(pair[1], PartitionWorld.Batch(10));
+        pair.Elect(2, 2);
+        Assert.Equal(Protocol.Wire.ErrorCode.OffsetOutOfRange, pair[1].CutTo(pair[1].NextFetch()!.Value.LeaderEpoch, 1, 0));
+        pair.Mirror = new("us", 2);
+        pair.Elect(2, isUnclean: true, 2);
+        Assert.Equal(Protocol.Wire.ErrorCode.None, pair[1].CutTo(pair[1].NextFetch()!.Value.LeaderEpoch, 1, 0));
+        Assert.EndsWith(".0-9-kept", Assert.Single(pair.KeptFolders(1)), StringComparison.Ordinal);
     }
 
     [Fact]

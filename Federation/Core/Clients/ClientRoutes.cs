@@ -117,4 +117,21 @@ public sealed record ClientRoutes(
         this with { Origins = [.. Origins.Concat(more).DistinctBy(static one => one.Principal).Take(ClientRules.MaxRules)] };
 
     internal ClientRoutes WithoutReturns() => this with { Switches = Switches.RemoveAll(static rule => rule.IsReturn) };
+
+    /// <summary>
+    /// Ends the returns that a new switch contradicts. Other principals, and clients in a third region, may still be on their way back,
+    /// and the region that they leave must not serve them again.
+    /// </summary>
+    internal ClientRoutes WithoutReturnsAgainst(ClientSwitch added)
+    {
+        IEnumerable<ClientSwitch> ForOthers(ClientSwitch rule) => (rule.Principal, added.Principal) switch
+        {
+            (null, null) => added.Except.Where(rule.Covers).Select(principal => rule with { Principal = principal, Except = [] }),
+            (null, { } principal) => [rule with { Except = [.. rule.Except.Union([principal])] }],
+            _ => added.Covers(rule.Principal) ? [] : [rule],
+        };
+
+        bool Contradicts(ClientSwitch rule) => rule.IsReturn && (rule.From == added.To || rule.From == added.From);
+        return this with { Switches = [.. Switches.SelectMany(rule => Contradicts(rule) ? ForOthers(rule) : [rule])] };
+    }
 }

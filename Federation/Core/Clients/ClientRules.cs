@@ -147,7 +147,8 @@ internal static class ClientRules
             if (to is not null && (before.FollowsHomes || senders.Count > 0))
             {
                 ClientOrigin origin = new(principal, lasting.OriginOf(principal)?.Region ?? lost);
-                routes = routes.WithoutReturns().With(new(principal, lost, to, principal is null ? [.. staying] : []), [origin]);
+                ClientSwitch added = new(principal, lost, to, principal is null ? [.. staying] : []);
+                routes = routes.WithoutReturnsAgainst(added).With(added, [origin]);
             }
             else if (principal is not null)
             {
@@ -155,7 +156,8 @@ internal static class ClientRules
             }
         }
 
-        return routes.Switches.Any(rule => rule.IsReturn && rule.To == lost) ? lasting : routes;
+        var kept = routes.Switches.RemoveAll(rule => rule.IsReturn && rule.To == lost);
+        return kept.Length == routes.Switches.Length ? routes : routes with { Switches = kept };
     }
 
     private static ClientRouting Changed(ClientRouting routing, ClientRoutes next, IEnumerable<RegionShift> shifts, Now now) =>

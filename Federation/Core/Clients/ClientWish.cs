@@ -47,9 +47,8 @@ internal abstract record ClientWish(string? Principal)
             List<ClientOrigin> all = Principal is null ? [new(null, usual), .. origins]
                 : [.. origins, new(Principal, routes.OriginOf(Principal)?.Region ?? usual)];
 
-            // Clients may still be on their way back from a third region, which must not serve them again.
-            var kept = routes.Switches.RemoveAll(rule => rule.IsReturn && (rule.From == To || rule.From == From));
-            return (routes with { Switches = kept }).With(new(Principal, From, To, Except) { IsDrill = IsDrill }, all);
+            ClientSwitch added = new(Principal, From, To, Except) { IsDrill = IsDrill };
+            return routes.WithoutReturnsAgainst(added).With(added, all);
         }
 
         private ClientOrigin OriginOf(IGrouping<string, PlacedClient> same)
@@ -120,7 +119,9 @@ internal abstract record ClientWish(string? Principal)
             }
 
             var region = Region ?? BusiestOf(Covered(clients), Spare) ?? regions.FirstOrDefault(one => one != Spare) ?? Spare;
-            return routes.WithoutReturns() with { Standbys = others.Add(new(Principal, region, Spare)) };
+            ImmutableArray<string> withOwn = [.. others.Select(static rule => rule.Principal).OfType<string>()];
+            var kept = routes.WithoutReturnsAgainst(new(Principal, Spare, region, withOwn));
+            return kept with { Standbys = others.Add(new(Principal, region, Spare)) };
         }
     }
 

@@ -42,6 +42,28 @@ public sealed class ClientRoutesTests
     }
 
     [Fact]
+    public void A_principal_stays_on_its_way_back_from_a_region_whose_loss_moves_others()
+    {
+        Do(new ClientWish.Switch(null, "eu", "us"), Client("shop", "eu"), Client("billing", "eu"));
+        Do(new ClientWish.Back("shop", null));
+        _routes = ClientRules.AfterLoss(_routes, [.. Regions], lost: "us", home: "ap");
+        Assert.Equal(["eu eu ap", "ap ap ap"], [Of("shop"), Of("billing")]);
+    }
+
+    [Fact]
+    public void A_rule_for_one_principal_leaves_the_others_on_their_way_back()
+    {
+        Do(new ClientWish.Switch(null, "eu", "us"), Client("shop", "eu"));
+        Do(new ClientWish.Back(null, null));
+        Do(new ClientWish.Switch("billing", "eu", "us"));
+        Do(new ClientWish.Standby("search", "us", "ap"));
+        Assert.Equal(["eu eu ap", "eu eu ap", "us us ap", "eu us us"], [Of("shop"), Of("new"), Of("billing"), Of("search")]);
+
+        Do(new ClientWish.Switch(null, "eu", "us") { Except = ["new"] });
+        Assert.Equal(["us us ap", "eu eu ap"], [Of("shop"), Of("new")]);
+    }
+
+    [Fact]
     public void A_principal_with_groups_in_two_regions_stays_in_one_until_a_second_back()
     {
         Do(new ClientWish.Switch(null, null, "us"), Client("shop", "eu", "a"), Client("shop", "us", "b"));
@@ -81,6 +103,11 @@ public sealed class ClientRoutesTests
             Do(wish, Client("a", Any(Regions), "g"), Client("a", Any(Regions), "h"), Client("b", Any(Regions)));
             Assert.All(principals, one => Assert.All(Regions, region => Assert.True(_routes.Serves(one, _routes.RegionOf(one, region)))));
             Assert.False(wish is ClientWish.Switch && _routes.Serves(who, other), $"step {step}");
+
+            var lost = ClientRules.AfterLoss(_routes, [.. Regions], lost: other, home: to);
+            Assert.All(principals, one => Assert.All(Regions, region => Assert.True(lost.Serves(one, lost.RegionOf(one, region)))));
+            Assert.All(
+                principals, one => Assert.DoesNotContain(Regions, region => region != other && lost.RegionOf(one, region) == other));
         }
     }
 

@@ -55,7 +55,8 @@ internal static class ClientEpochs
     public static bool HidesCommitted(FederationImage image, TenantId tenant, RegionId region) =>
         ClientRouting.Of(image, tenant.Name) is { IsRecent: true, IsAfterLoss: true }
         && image.OwnAndSharedTopics(tenant.Name).Any(topic => topic.IsOnKafka(region) || topic.IsOnKafka(topic.Home)
-            || image.Topics[topic.ClusterName].IsOnKafka(region) || image.MovesOf(region, topic.Tenant.Name)?.Arrival.IsRebuilt() == true);
+            || image.Topics[topic.ClusterName].IsOnKafka(region)
+            || (image.MovesOf(region, topic.Tenant.Name) is not null && image.IsRebuiltIn(topic, region)));
 
     /// <summary>Whether a region may still have records that a failover has lost, and another one cannot tell that from epochs.</summary>
     public static bool HidesTruncation(FederatedTopic? topic, RegionId from, RegionId to) => topic is not null && topic.IsCutDue(from)

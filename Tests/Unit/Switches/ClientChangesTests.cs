@@ -5,6 +5,7 @@ using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Protocol.Wire;
 using Tests.Unit.Homes;
@@ -362,6 +363,13 @@ public sealed class ClientChangesTests
 
         var onKafka = image.Topics.SetItem(orders.ClusterName, orders with { KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] });
         Assert.True(ClientEpochs.HidesCommitted(image with { Topics = onKafka }, orders.Tenant, Us));
+
+        var movedFromKafka = image with
+        {
+            Topics = image.Topics.SetItem(orders.ClusterName, orders),
+            MovedTenants = image.MovedTenants.Add(MovedTenant.KeyOf(Us, orders.Tenant.Name), new(orders.Tenant, Us)),
+        };
+        Assert.True(ClientEpochs.HidesCommitted(movedFromKafka, orders.Tenant, Us));
     }
 
     [Fact]

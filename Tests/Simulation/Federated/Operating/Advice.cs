@@ -181,7 +181,8 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             // Unless the copies are needed, says the finding. The audit shows whether they were.
             SaveDirectWrites(cluster);
             var names = world.Plan.Topics.Select(static topic => topic.ClusterName).Append($"demo.{Administrator.Topic}");
-            return await removals.DeleteAtBrokerAsync(cluster, [.. names, $"demo.{QueueWorker.DeadLetters}"]);
+            var named = finding.Evidence.Split(' ', ',').Where(static word => word.StartsWith("demo.", StringComparison.Ordinal));
+            return await removals.DeleteAtBrokerAsync(cluster, [.. names.Append($"demo.{QueueWorker.DeadLetters}").Union(named)]);
         }
 
         // Regions repair other diverged mirrors by themselves.

@@ -61,6 +61,11 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
         yield return All.One(ReadAll(_log.Reader(range.Partition, range.From, end), ForEach(batch =>
         {
             stored.Add(batch.Span);
+            if (_isOnKafka && HeaderOf(batch) is { HasProducerId: false, TimestampType: TimestampType.LogAppendTime })
+            {
+                stored.Add(ConsecutiveRecords.WithoutAppendTime(batch.Span));
+            }
+
             if (!copies.IsEmpty)
             {
                 copies.AddOfHome(batch.Span);

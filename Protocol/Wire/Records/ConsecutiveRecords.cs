@@ -128,6 +128,22 @@ public sealed class ConsecutiveRecords : IDisposable
         }
     }
 
+    /// <summary>A result of <see cref="BatchOf"/> as it was before a broker gave it the time of its append.</summary>
+    public static byte[] WithoutAppendTime(ReadOnlySpan<byte> stored)
+    {
+        var (batch, maxTimestamp) = (stored.ToArray(), long.MinValue);
+        BinaryPrimitives.WriteInt16BigEndian(batch.AsSpan(RecordBatchHeader.AttributesAt), (short)new RecordBatchHeader(batch).Compression);
+        using var records = new RecordReader(batch);
+        while (records.MoveNext())
+        {
+            maxTimestamp = Math.Max(maxTimestamp, records.Timestamp);
+        }
+
+        BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchHeader.MaxTimestampAt), maxTimestamp);
+        RecordBatch.WriteCrc(batch);
+        return batch;
+    }
+
     private static ConsecutiveRecords? Rebuild(IEnumerable<ReadOnlyMemory<byte>> batches, long from, CompressionType compression)
     {
         using var plain = new PooledBuffer(Array.MaxLength);

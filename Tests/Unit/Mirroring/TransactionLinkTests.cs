@@ -228,6 +228,25 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         Assert.Equal(["a", "b1", "b2", "c"], await ReadAsync(_us));
     }
 
+    [Theory]
+    [InlineData("CreateTime")]
+    [InlineData("LogAppendTime")]
+    public async Task A_home_on_Kafka_gets_the_records_of_a_fork_once(string timestamps)
+    {
+        var settings = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = Topic }] };
+        settings.Resources[0].Configs.Add(new() { Name = "message.timestamp.type", Value = timestamps });
+        await _eu.AskAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(settings);
+        var batch = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 };
+        batch.Append(Clock.System.WallMs - 2_000, (byte[]?)null, "a"u8.ToArray());
+        batch.Append(Clock.System.WallMs - 1_000, (byte[]?)null, "b"u8.ToArray());
+
+        var (range, topic) = (new OffsetRange(0, 0, 2), _topic with { KafkaReplicas = [new(_eu.Id, _id, IsFilling: false)] });
+        var (fork, keeper) = (new TopicFork(_us.Id, 2, "orders.fork-2", [range]), new FakeRegion("us") { Fork = batch.Build() });
+        var cluster = new KafkaHomeCluster([_eu.Address], Clock.System);
+        Assert.Equal(new(0, Appended: 2, Present: 0), await cluster.ReconcileAsync(topic, fork, range, keeper, _limit.Token));
+        Assert.Equal(new(0, Appended: 0, Present: 2), await cluster.ReconcileAsync(topic, fork, range, keeper, _limit.Token));
+    }
+
     [Fact]
     public async Task Only_offsets_of_committed_transactions_follow_to_other_regions()
     {

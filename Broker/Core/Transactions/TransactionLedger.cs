@@ -40,6 +40,11 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         }
 
         var present = _transactions.GetValueOrDefault(command.TransactionalId);
+        if (command is TransactionCommand.EndTransaction end && CheckRepeatedCommit(end, present) is var error and not ErrorCode.None)
+        {
+            return Refuse(error);
+        }
+
         return command.HomeSince is { } homeSince ? DecideInBundle(command, present, homeSince, now)
             : command is TransactionCommand.EndTransaction { IsCommit: true, Cluster: { } cluster } && present is not null ? DecideCommit(command, present, cluster, now)
             : Decide(command, present, now);
@@ -74,6 +79,28 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
             .Select(static entry => new TransactionRecord(entry.Key, null)),
     ];
 
+    /// <summary>
+    /// Before EndTxn version 5, all commits of a producer look the same. A coordinator from an old disk would take that of a later
+    /// transaction, which a restore or a failover aborts, for a repeat. So it confirms a loaded commit only if its topics have stayed.
+    /// </summary>
+    private static ErrorCode CheckRepeatedCommit(TransactionCommand.EndTransaction end, TransactionMetadata? present)
+    {
+        if (end is not { IsCommit: true, BumpsEpoch: false, Cluster: { } cluster }
+            || present is not { IsLoaded: true, State: TransactionState.CompleteCommit } || !present.IsCurrent(end.Producer))
+        {
+            return ErrorCode.None;
+        }
+
+        var topics = present.LastFailovers.Keys.Select(name => cluster.Find(name)).OfType<TopicImage>().ToList();
+        return topics.Exists(topic => HasMoved(topic, present)) ? ErrorCode.ProducerFenced
+            : topics.Exists(topic => end.IsHomeUncertain?.Invoke(topic) == true) ? ErrorCode.ConcurrentTransactions
+            : ErrorCode.None;
+    }
+
+    /// <summary>The home may also have failed over and moved back since the transaction wrote to the topic.</summary>
+    private static bool HasMoved(TopicImage topic, TransactionMetadata transaction) =>
+        topic.HasAnotherHome || (transaction.LastFailovers.TryGetValue(topic.Name, out var before) && before != topic.LastFailover);
+
     /// <summary>Another home may have committed or aborted any transaction of a bundle. So only the end of the markers shows that a commit has succeeded.</summary>
     private Decision DecideInBundle(TransactionCommand command, TransactionMetadata? present, long homeSince, Now now)
     {
@@ -98,9 +125,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         {
             if (cluster.Find(partition.Topic) is { } topic)
             {
-                // The home may have failed over and moved back since the transaction wrote to the topic.
-                var hasFailedOver = present.LastFailovers.TryGetValue(topic.Name, out var before) && before != topic.LastFailover;
-                hasMoved |= topic.HasAnotherHome || hasFailedOver;
+                hasMoved |= HasMoved(topic, present);
                 mayHaveMoved |= isHomeUncertain?.Invoke(topic) == true;
                 isSynchronous |= Rpo.Of(topic.Configs)?.Max == TimeSpan.Zero;
             }
@@ -223,7 +248,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         var next = new TransactionMetadata(present.Producer, present.TimeoutMs, TransactionState.Ongoing, nowMs)
         {
             Partitions = partitions,
-            LastFailovers = WithLastFailovers(present.LastFailovers, add),
+            LastFailovers = WithLastFailovers(isOngoing ? present.LastFailovers : present.LastFailovers.Clear(), add),
             HomeSince = present.HomeSince,
             StartedMs = isOngoing ? present.StartedMs : nowMs,
         };
@@ -319,7 +344,8 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
 
     private static TransactionMetadata Prepare(TransactionMetadata present, bool isCommit, long nowMs)
     {
-        var prepared = present with { State = isCommit ? TransactionState.PrepareCommit : TransactionState.PrepareAbort, UpdatedMs = nowMs };
+        var state = isCommit ? TransactionState.PrepareCommit : TransactionState.PrepareAbort;
+        var prepared = present with { State = state, UpdatedMs = nowMs, IsLoaded = false };
         return prepared.Partitions.IsEmpty ? Complete(prepared, nowMs) : prepared;
     }
 
@@ -327,7 +353,8 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
     {
         State = prepared.State == TransactionState.PrepareCommit ? TransactionState.CompleteCommit : TransactionState.CompleteAbort,
         Partitions = TransactionMetadata.NoPartitions,
-        LastFailovers = ImmutableDictionary<string, long>.Empty,
+        LastFailovers = prepared is { State: TransactionState.PrepareCommit, TransactionVersion: not BumpingVersion }
+            ? prepared.LastFailovers : prepared.LastFailovers.Clear(),
         UpdatedMs = nowMs,
     };
 

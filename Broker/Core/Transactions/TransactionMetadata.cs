@@ -29,9 +29,13 @@ public sealed record TransactionMetadata(ProducerSession Producer, int TimeoutMs
 
     /// <summary>
     /// The <see cref="Metadata.TopicImage.LastFailover"/> of each topic when it joined the transaction. A later failover has aborted the
-    /// transaction in that topic. Transactions that an older version has stored lack these entries.
+    /// transaction in that topic. Transactions that an older version has stored lack these entries. They stay after a commit that has
+    /// kept the producer's epoch.
     /// </summary>
     internal ImmutableDictionary<string, long> LastFailovers { get; init; } = ImmutableDictionary<string, long>.Empty;
+
+    /// <summary>The coordinator has read the transaction's topics from its log, which may be on an old disk. Not stored.</summary>
+    internal bool IsLoaded { get; init; }
 
     /// <summary>When the latest transaction started, in milliseconds since the Unix epoch; -1 if there was none.</summary>
     public long StartedMs { get; init; } = -1;

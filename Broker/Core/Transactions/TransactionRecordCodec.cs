@@ -44,6 +44,14 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
             topics[^1].PartitionIds.Add(partition.Partition);
         }
 
+        if (topics.Count == 0)
+        {
+            foreach (var (topic, lastFailover) in metadata.LastFailovers.OrderBy(static entry => entry.Key, StringComparer.Ordinal))
+            {
+                topics.Add(new() { Topic = topic, LastFailover = lastFailover });
+            }
+        }
+
         to.WriteInt16(ValueVersion);
         new TransactionLogValue
         {
@@ -99,6 +107,7 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
             LastFailovers = ImmutableDictionary<string, long>.Empty.SetItems((message.TransactionPartitions ?? [])
                 .Where(static topic => topic.LastFailover >= 0)
                 .Select(static topic => KeyValuePair.Create(topic.Topic, topic.LastFailover))),
+            IsLoaded = message.TransactionPartitions?.Exists(static topic => topic.LastFailover >= 0) == true,
             StartedMs = message.TransactionStartTimestampMs,
             PreviousProducerId = message.PreviousProducerId,
             TransactionVersion = message.ClientTransactionVersion,

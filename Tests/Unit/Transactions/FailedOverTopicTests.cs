@@ -24,15 +24,33 @@ public sealed class FailedOverTopicTests
     public void The_next_coordinator_commits_only_if_no_topic_has_failed_over_since(int? before, int after, bool commits)
     {
         Add(before is { } epoch ? Cluster(epoch) : null);
-        using FrameWriter key = new(), value = new();
-        var (codec, record) = (TransactionRecordCodec.Instance, new TransactionRecord(Id, _world.Stored));
-        codec.WriteKey(record, key);
-        Assert.True(codec.TryWriteValue(record, value));
-        _world = new(stored: codec.Read(key.ToArray(), value.ToArray())!.Metadata);
+        Reload();
 
         Add(Cluster(after));
         Assert.Equal(commits ? ErrorCode.None : ErrorCode.ProducerFenced, Commit(Cluster(after), isUncertain: false));
         Assert.Equal(commits, _world.WriteMarkers().Marker.IsCommit);
+    }
+
+    [Theory]
+    [InlineData(true, 0, false, ErrorCode.None)]
+    [InlineData(true, 0, true, ErrorCode.ConcurrentTransactions)]
+    [InlineData(true, 2, false, ErrorCode.ProducerFenced)]
+    [InlineData(false, 2, true, ErrorCode.None)]
+    public void A_commit_from_a_disk_is_confirmed_only_without_a_restore(bool isLoaded, int failover, bool isUncertain, ErrorCode expected)
+    {
+        Add(Cluster(0));
+        Assert.Equal(ErrorCode.None, Commit(Cluster(0), isUncertain: false));
+        _world.WriteMarkers();
+        if (isLoaded)
+        {
+            Reload();
+        }
+
+        Assert.Empty(_world.Stored.Partitions);
+        Assert.Equal(expected, Commit(Cluster(failover), isUncertain));
+
+        Add(Cluster(failover));
+        Assert.Equal(ErrorCode.None, Commit(Cluster(failover), isUncertain: false));
     }
 
     [Fact]
@@ -48,6 +66,15 @@ public sealed class FailedOverTopicTests
     {
         var configs = ImmutableSortedDictionary<string, string>.Empty.Add(TopicImage.FailoverConfig, $"{lastFailover}");
         return ClusterImage.Empty with { Topics = ClusterImage.Empty.Topics.Add("mirrored", new(Guid.NewGuid(), "mirrored", 1, configs)) };
+    }
+
+    private void Reload()
+    {
+        using FrameWriter key = new(), value = new();
+        var (codec, record) = (TransactionRecordCodec.Instance, new TransactionRecord(Id, _world.Stored));
+        codec.WriteKey(record, key);
+        Assert.True(codec.TryWriteValue(record, value));
+        _world = new(stored: codec.Read(key.ToArray(), value.ToArray())!.Metadata);
     }
 
     private void Add(ClusterImage? cluster) =>

@@ -15,9 +15,12 @@ internal static class TransactionChecks
         {
             using var client = new KafkaClient(world, broker.Region) { Server = (broker, MachineConfig.BrokerPort) };
             await World.EventuallyAsync("N10", async () =>
-                await client.SendAsync<ListTransactionsRequest, ListTransactionsResponse>(request, 0)
-                    is { TransactionStates: [var one, ..] }
-                    ? $"{one.TransactionalId} stays in {one.TransactionState} on {broker.Name}" : null);
+                await client.SendAsync<ListTransactionsRequest, ListTransactionsResponse>(request, 0) switch
+                {
+                    { TransactionStates: [var one, ..] } => $"{one.TransactionalId} stays in {one.TransactionState} on {broker.Name}",
+                    { ErrorCode: 0 } => null,
+                    _ => $"{broker.Name} does not list its transactions",
+                });
         }
     }
 

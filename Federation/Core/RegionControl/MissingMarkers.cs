@@ -19,11 +19,11 @@ internal static class MissingMarkers
 
     /// <summary>
     /// A mirror on Apache Kafka gets the records of a transaction only after its commit, and has no marker to give back. So a record there
-    /// shows the commit. A mirror that does not answer is not asked again.
+    /// shows the commit, also if its tenant has left Kafka since. A mirror that does not answer is not asked again.
     /// </summary>
     public static IEnumerable<RegionCall> CommitThoseOnKafka(FederatedTopic topic)
     {
-        var mirrors = topic.Replicas().Where(region => topic.IsOnKafka(region) && region != topic.Move?.From).ToList();
+        var mirrors = topic.Replicas().Where(region => !topic.HasEqualBytes(region) && region != topic.Move?.From).ToList();
         if (mirrors.Count == 0 || topic.IsOnKafka(topic.Home))
         {
             yield break;

@@ -34,16 +34,17 @@ public sealed class UnmarkedTransactionsTests
     }
 
     [Theory]
-    [InlineData(1, true)]
-    [InlineData(2, false)]
-    public void A_restored_home_commits_an_open_transaction_if_Apache_Kafka_has_its_record(long timestampOnKafka, bool commits)
+    [InlineData(1, false, true)]
+    [InlineData(1, true, true)]
+    [InlineData(2, false, false)]
+    public void A_restored_home_commits_an_open_transaction_if_Kafka_has_got_its_record(long timestampOnKafka, bool hasLeft, bool commits)
     {
         var (topic, driver) = (Topic with { Home = Us, Mirrors = [Eu], Move = new(Us, Us, MovePhase.Promoting, 0) }, new MachineDriver(Us));
         var described = new DescribeRangesResponse
         {
             Ranges = [new() { TopicId = Topic.HomeId!.Value, End = 1 }], Open = [new() { TopicId = Topic.HomeId.Value, ProducerId = 7 }],
         };
-        driver.Machine.Start(MissingMarkers.CommitThoseOnKafka(topic));
+        driver.Machine.Start(MissingMarkers.CommitThoseOnKafka(hasLeft ? topic with { KafkaReplicas = [], IsRebuilt = true } : topic));
         driver.Run(new OrdersLedger(), seconds: 1, call => call switch
         {
             BundleCall.DescribeRanges => described,

@@ -24,6 +24,10 @@ internal static class Reads
 
     /// <param name="epoch">The leader epoch that the consumer knows.</param>
     public static async Task<Fetched> FetchAsync(
+        this KafkaClient client, string topic, int partition, long offset, bool isCommitted, int epoch = -1) =>
+        Parse(await client.FetchBatchesAsync(topic, partition, offset, isCommitted, epoch), offset);
+
+    public static async Task<FetchResponse.FetchableTopicResponse.PartitionData> FetchBatchesAsync(
         this KafkaClient client, string topic, int partition, long offset, bool isCommitted, int epoch = -1)
     {
         var request = new FetchRequest
@@ -34,7 +38,7 @@ internal static class Reads
             new() { Partition = partition, FetchOffset = offset, CurrentLeaderEpoch = epoch, PartitionMaxBytes = MaxBytes });
         var answer = await client.CallAsync(request, 12, static (FetchResponse answer) =>
             answer.Responses is [{ Partitions: [var one] }] ? one.ErrorCode : (short)ErrorCode.RequestTimedOut);
-        return Parse(answer.Responses[0].Partitions[0], offset);
+        return answer.Responses[0].Partitions[0];
     }
 
     public static async Task<long> OffsetOfAsync(this KafkaClient client, string topic, int partition, long timestamp)

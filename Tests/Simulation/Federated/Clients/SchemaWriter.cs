@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Protocol.Wire;
+using Protocol.Wire.Records;
 using Tests.Simulation.Federated.Checks;
 
 namespace Tests.Simulation.Federated.Clients;
@@ -52,6 +53,28 @@ internal sealed class SchemaWriter(World world) : Application(world)
         await Keys.RequireAsync(round);
     }
 
+    /// <summary>Follows the advice for a fork of the schema log: registers its schemas with their ids under new subjects.</summary>
+    public async Task ImportAsync(string region, string fork)
+    {
+        foreach (var record in await World.AskAsync(region, $"read {fork}", client => SchemasInAsync(client, fork)))
+        {
+            var id = (int)record["id"]!;
+            var schema = new JsonObject { ["id"] = id, ["version"] = 1, ["schema"] = (string?)record["schema"] };
+            await World.EventuallyAsync("N6", async () =>
+            {
+                if (await SizeOfAsync(World.Ledger.Topics["demo._schemas"].Home.Name, id) > 0)
+                {
+                    return null;
+                }
+
+                await SendAsync(HttpMethod.Put, region, $"mode/saved-{id}", JsonContent.Create(new JsonObject { ["mode"] = "IMPORT" }));
+                var (status, answer) = await CallAsync(region, $"subjects/saved-{id}/versions", JsonContent.Create(schema));
+                return status == HttpStatusCode.OK ? null : $"the id {id} of {fork} cannot be imported: {answer?.ToJsonString()}";
+            });
+            World.Story.Count("schemas imported from a fork");
+        }
+    }
+
     protected override string ChooseRegion(string? present) => World.Random.Pick(World.Plan.Regions);
 
     protected override async Task StepAsync(KafkaClient client)
@@ -70,6 +93,30 @@ internal sealed class SchemaWriter(World world) : Application(world)
     {
     }
 
+    private static async Task<List<JsonNode>> SchemasInAsync(KafkaClient client, string fork)
+    {
+        var schemas = new List<JsonNode>();
+        var (next, end) = (await client.OffsetOfAsync(fork, 0, Reads.Earliest), await client.OffsetOfAsync(fork, 0, Reads.Latest));
+        while (next < end)
+        {
+            var batches = new RecordBatchReader((await client.FetchBatchesAsync(fork, 0, next, isCommitted: false)).Records.Memory.Span);
+            while (batches.MoveNext())
+            {
+                next = batches.Header.NextOffset;
+                using var record = new RecordReader(batches.Current);
+                while (!batches.Header.IsControl && record.MoveNext())
+                {
+                    if (!record.Value.Span.IsEmpty && JsonNode.Parse(record.Value.Span) is JsonObject value && value.ContainsKey("schema"))
+                    {
+                        schemas.Add(value);
+                    }
+                }
+            }
+        }
+
+        return schemas;
+    }
+
     /// <summary>0 if the registry has no such id; null if it does not say.</summary>
     private async Task<int?> SizeOfAsync(string region, int id) => await CallAsync(region, $"schemas/ids/{id}", body: null) switch
     {
@@ -78,13 +125,17 @@ internal sealed class SchemaWriter(World world) : Application(world)
         _ => null,
     };
 
-    private async Task<(HttpStatusCode? Status, JsonNode? Answer)> CallAsync(string region, string path, HttpContent? body)
+    private Task<(HttpStatusCode? Status, JsonNode? Answer)> CallAsync(string region, string path, HttpContent? body) =>
+        SendAsync(body is null ? HttpMethod.Get : HttpMethod.Post, region, path, body);
+
+    private async Task<(HttpStatusCode? Status, JsonNode? Answer)> SendAsync(HttpMethod verb, string region, string path, HttpContent? body)
     {
         using var http = new HttpClient { Timeout = Timeout };
         var url = new Uri($"http://{World.ControlOf(region).Address}:{MachineConfig.HttpPort}/registry/{path}");
         try
         {
-            using var response = await (body is null ? http.GetAsync(url) : http.PostAsync(url, body));
+            using var request = new HttpRequestMessage(verb, url) { Content = body };
+            using var response = await http.SendAsync(request);
             return (response.StatusCode, JsonNode.Parse(await response.Content.ReadAsStringAsync()));
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)

@@ -216,8 +216,18 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         }
 
         world.Story.Tell($"{finding.Code}: {finding.Evidence}");
+        await (finding.Subject.Name == "demo._schemas" ? ImportSchemasAsync(command) : Task.CompletedTask);
         var confirmation = command.Contains(" discard ", StringComparison.Ordinal) ? " --yes" : "";
         return await fed.RunAsync(command["fed ".Length..] + confirmation, world.Plan.Home) == 0;
+    }
+
+    private async Task ImportSchemasAsync(string command)
+    {
+        var forks = world.Ledger.Topics["demo._schemas"].Forks;
+        foreach (var fork in forks.Where(fork => fork.State == ForkState.Kept && command == $"fed moves discard {fork.Topic}"))
+        {
+            await applications.Schemas!.ImportAsync(fork.Region.Name, fork.InTopic ?? fork.Topic);
+        }
     }
 
     private async Task<bool> SaveForkAsync(string region, string name)

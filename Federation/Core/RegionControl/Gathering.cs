@@ -30,6 +30,7 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
     // When the first attempt began, or records last arrived.
     private Instant _since = machine.Now;
     private bool _hasTriedBucket;
+    private bool _hasLostReplica;
 
     // The mirror with the most records, among those that could become the home.
     private RegionId? _fullest;
@@ -45,8 +46,8 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
     {
         // A failover does not wait for the home that it has given up, nor for regions that have not returned since an earlier one.
         var move = topic.Move!;
-        var mirrors = topic.Replicas().Where(region => !machine.Image.RemovedRegions.ContainsKey(region.Name))
-            .Where(region => move.IsRestore || !(HasCut(region) || (region == move.From && move.AtRisk is not null))).ToList();
+        var replicas = topic.Replicas().Where(region => !machine.Image.RemovedRegions.ContainsKey(region.Name)).ToList();
+        var mirrors = replicas.FindAll(region => move.IsRestore || !(HasCut(region) || (region == move.From && move.AtRisk is not null)));
         List<ReadReplicas> asked;
         while (true)
         {
@@ -69,6 +70,14 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
             {
                 yield return new Fail($"{silent.Region} may have records that {topic.Home} lacks: {silent.Failure?.Message ?? "a partition has no leader there"}");
             }
+        }
+
+        // The operator has given up the old home's last records, but not all of them. So it is asked if this region has lost its replica.
+        _hasLostReplica |= ends.Count == 0;
+        if (_hasLostReplica && replicas.Except(mirrors).Contains(move.From) && !HasCut(move.From))
+        {
+            asked.Add(new(move.From, [topic.HomeId!.Value]) { MayFail = true, Limit = MirrorLimit });
+            yield return asked[^1];
         }
 
         var sources = asked.Where(ask => ask is { Failure: null, Result: [_] } && topic.Bug != PlantedBug.MirrorsNotGathered)

@@ -149,6 +149,16 @@ public sealed class RestoreRulesTests
         Assert.Equal(asks, Gather(TimeSpan.Zero, topic, [end]).Calls.OfType<RegionCall.RestoreLogs>().Any());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_failover_copies_from_the_old_home_only_if_the_new_one_has_lost_its_replica(bool isLost)
+    {
+        var topic = Restoring with { Move = Restoring.Move! with { From = Us, AtRisk = new([], SilentMs: -1) } };
+        var reads = Gather(TimeSpan.Zero, topic, isLost ? [] : [140]).Calls.OfType<RegionCall.ReadRecords>();
+        Assert.Equal(isLost, reads.Any(static read => read.Region == Us));
+    }
+
     private static DescribeBucketResponse.BucketTopic Stored(Guid id) => new() { TopicId = id, Name = "demo.orders", Partitions = [new() { EndOffset = 100 }] };
 
     /// <summary>One attempt to gather, some time after the first. The mirror in us has 150 records, and cannot read them.</summary>

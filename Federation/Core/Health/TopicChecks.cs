@@ -91,7 +91,8 @@ public static class TopicChecks
             : bundle is not null ? $"If the application of bundle {bundle.Name} has computed these records from other topics of the bundle, it computes them again: "
                 + $"delete the fork with `fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. Only if they are its input: {HowToRestore(topic, fork)}"
                 + (fork.IsBeyondCut ? " The fork's transactions may be incomplete, so they are not appended: read them in the fork." : "")
-                + (hasCut ? "" : " With Apache Kafka, its groups may have skipped that input: check this before you delete the fork.")
+                + (hasCut ? " If the new home had not caught up since it was added or lost its disk" : " With Apache Kafka")
+                + ", the bundle's groups may have skipped that input: check this before you delete the fork."
             : HowToRestore(topic, fork) + (WriteGuards.GuardRules.WhyNotAppended(topic) is { } why ? $" But {why}." : ""))
         with { Partitions = fork.Waiting().Count };
 

@@ -19,6 +19,9 @@ internal sealed class Story : TextWriter, ILoggerProvider
 
     public Dictionary<string, int> Counts { get; } = [];
 
+    /// <summary>What the processes have logged as warnings.</summary>
+    public List<string> Warnings { get; } = [];
+
     public static void Detail(string text) => Live?.WriteLine($"{Scheduler.Current.NowMs,7} {Scheduler.Current.Process.Name}: {text}");
 
     public void Tell(string text)
@@ -42,11 +45,11 @@ internal sealed class Story : TextWriter, ILoggerProvider
         _printed.Clear();
     }
 
-    public ILogger CreateLogger(string categoryName) => new ProcessLog(categoryName);
+    public ILogger CreateLogger(string categoryName) => new ProcessLog(this, categoryName);
 
     public override string ToString() => _lines.ToString();
 
-    private sealed class ProcessLog(string category) : ILogger
+    private sealed class ProcessLog(Story story, string category) : ILogger
     {
         private readonly LogLevel _lowest = category.Split('.')[0] switch
         {
@@ -64,7 +67,9 @@ internal sealed class Story : TextWriter, ILoggerProvider
         {
             if (IsEnabled(level))
             {
-                Detail($"{category}: {format(state, failure)} {failure}");
+                var text = format(state, failure);
+                Detail($"{category}: {text} {failure}");
+                story.Warnings.AddRange(level == LogLevel.Warning ? [text] : []);
             }
 
             // Hosts log such a bug, and continue.

@@ -15,6 +15,7 @@ internal sealed class Round(World world)
     private const int PollMs = 20;
 
     private readonly List<Failover> _failovers = [];
+    private readonly int _earlierWarnings = world.Story.Warnings.Count;
     private HashSet<int> _removed = [];
 
     public List<(Fault Kind, string Region)> Faults { get; } = [];
@@ -43,8 +44,14 @@ internal sealed class Round(World world)
     /// <summary>Whether a replica may have records that its home lacks.</summary>
     public bool MayDiverge => _failovers.Count > 0 || LosesDisks || Has(Fault.OldLedger) || Has(Fault.WritesToMirror);
 
-    /// <summary>Whether the bundle has failed over without a consistent cut, because of Apache Kafka.</summary>
-    public bool HasUncutFailover { get; private set; }
+    /// <summary>Whether the bundle has failed over without a consistent cut, because of Apache Kafka or an unfilled mirror.</summary>
+    public bool HasUncutFailover { get => field || HasUnfilledHome; private set; }
+
+    /// <summary>Whether the operator has made a mirror the bundle's home while it refilled its disks, and it has warned of that.</summary>
+    public bool HasUnfilledHome => _failovers.Exists(one =>
+        one.Topic.IsInBundle && one.FencedMs == long.MaxValue && one.To != one.From && LosesDisksOf(one.To.Name)
+        && world.Story.Warnings.Skip(_earlierWarnings)
+            .Any(text => text.Contains($"the mirror in {one.To} has never been complete", StringComparison.Ordinal)));
 
     public bool LosesDisksOf(string? region) => Faults.Exists(fault => fault.Kind >= Fault.EmptyDisks && fault.Region == region);
 
@@ -199,7 +206,8 @@ internal sealed class Round(World world)
             FailoverChecks.RequireHistory(world, topic, mirrors.SelectMany(OnAnyBroker));
         }
 
-        _failovers.Add(new(topic, before.Home, [.. safe.Select(static write => write.Id)], isFenced ? World.NowMs : long.MaxValue));
+        var fencedMs = isFenced ? World.NowMs : long.MaxValue;
+        _failovers.Add(new(topic, before.Home, now.Home, [.. safe.Select(static write => write.Id)], fencedMs));
     }
 
     /// <summary>
@@ -237,7 +245,7 @@ internal sealed class Round(World world)
 
     /// <param name="Safe">The records that the new home has to keep.</param>
     /// <param name="FencedMs">The old home cannot have acknowledged a record that was sent later.</param>
-    private sealed record Failover(TopicPlan Topic, RegionId From, HashSet<int> Safe, long FencedMs)
+    private sealed record Failover(TopicPlan Topic, RegionId From, RegionId To, HashSet<int> Safe, long FencedMs)
     {
         public long BegunMs { get; } = World.NowMs;
 

@@ -49,7 +49,8 @@ internal static class TransactionChecks
         var forked = ForkedWithoutCut(world, round, logs);
         bool IsExcused(object subject, bool isOfFork = false)
         {
-            if ((round.HasUncutFailover || isOfFork) && !world.History.Settled.Contains(subject) && world.History.Uncut.Add(subject))
+            var isSettled = world.History.Settled.Contains(subject) && !round.HasUnfilledHome;
+            if ((round.HasUncutFailover || isOfFork) && !isSettled && world.History.Uncut.Add(subject))
             {
                 world.Story.Count("records excused: repeated or skipped by a bundle without a cut");
             }

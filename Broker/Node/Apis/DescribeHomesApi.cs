@@ -19,6 +19,7 @@ internal sealed class DescribeHomesApi(MetadataStore metadata, PartitionTable pa
                 HomeRegion = topic.Mirror?.Region,
                 FencingEpoch = topic.FencingEpoch,
                 LogEndOffsets = [.. Enumerable.Range(0, topic.PartitionCount).Select(i => EndOf(partitions.Find(topic.Id, i)))],
+                LogStartOffsets = [.. Enumerable.Range(0, topic.PartitionCount).Select(i => StartOf(partitions.Find(topic.Id, i)))],
                 HasContinued = Enumerable.Range(0, topic.PartitionCount).Any(i => partitions.Find(topic.Id, i)?.Home.HasContinued == true),
             }),
         ],
@@ -26,6 +27,8 @@ internal sealed class DescribeHomesApi(MetadataStore metadata, PartitionTable pa
 
     protected override ValueTask<DescribeHomesResponse?> HandleAsync(RequestContext context, DescribeHomesRequest request) =>
         new(Describe(metadata.Image, partitions, request.Topics));
+
+    private static long StartOf(Partition? log) => log is { IsLeader: true, HasLog: true } ? log.LogStartOffset : -1;
 
     private static long EndOf(Partition? log) =>
         log is { IsLeader: true, HasLog: true, History.IsEndUnknown: false } ? log.LogEndOffset : -1;

@@ -117,6 +117,7 @@ internal static class PeerCodec
         foreach (var replica in replicas ?? [])
         {
             var message = new ClusterReplica { TopicId = Write(replica.TopicId), FencingEpoch = replica.FencingEpoch, Ends = { replica.Ends } };
+            message.Starts.AddRange(replica.Starts);
             if (replica.Source is not null)
             {
                 message.Source = replica.Source;
@@ -129,7 +130,11 @@ internal static class PeerCodec
     }
 
     public static IReadOnlyList<ReplicaState>? Read(ReplicasReply reply) => !reply.IsKnown ? null
-        : [.. reply.Replicas.Select(static replica => new ReplicaState(ReadTopicId(replica.TopicId), replica.HasSource ? replica.Source : null, replica.FencingEpoch, [.. replica.Ends]))];
+        : [.. reply.Replicas.Select(static one =>
+            new ReplicaState(ReadTopicId(one.TopicId), one.HasSource ? one.Source : null, one.FencingEpoch, [.. one.Ends])
+            {
+                Starts = [.. one.Starts],
+            })];
 
     public static ForwardedWrites Write(GatewayReport report)
     {

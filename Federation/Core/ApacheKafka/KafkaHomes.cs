@@ -61,9 +61,18 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         var replicas = topics.Where(topic => topic.KafkaReplicaIn(region) is not { IsFilling: true }).Select(static topic => (Topic: topic, Kafka: new KafkaTopic(topic.ClusterName))).ToList();
         yield return All.One(KafkaTopic.Find(replicas.Select(static replica => replica.Kafka)));
         replicas.RemoveAll(replica => replica.Kafka.Id != replica.Topic.IdIn(region));
-        var ends = replicas.ToDictionary(static replica => replica.Kafka, static replica => replica.Kafka.Leaders.Select(static _ => -1L).ToArray());
-        yield return KafkaTopic.ReadOffsets(ends.SelectMany(static log => log.Value.Select((_, i) => (log.Key, i))), LogPlace.Committed, (kafka, i, end) => ends[kafka][i] = end);
-        Result = replicas.ConvertAll(replica => new ReplicaState(replica.Topic.HomeId!.Value, SourceOf(replica.Topic), replica.Topic.FencingEpoch, ends[replica.Kafka]));
+        var ends = replicas.ToDictionary(static one => one.Kafka, static one => one.Kafka.Leaders.Select(static _ => -1L).ToArray());
+        var starts = replicas.Where(static one => one.Topic.IsHandingOver)
+            .ToDictionary(static one => one.Kafka, one => ends[one.Kafka].ToArray());
+        yield return All.Calls([ReadInto(ends, LogPlace.Committed), ReadInto(starts, LogPlace.Start)]);
+        Result = replicas.ConvertAll(one =>
+            new ReplicaState(one.Topic.HomeId!.Value, SourceOf(one.Topic), one.Topic.FencingEpoch, ends[one.Kafka])
+            {
+                Starts = starts.GetValueOrDefault(one.Kafka, []),
+            });
+
+        static RegionCall ReadInto(Dictionary<KafkaTopic, long[]> logs, LogPlace place) => KafkaTopic.ReadOffsets(
+            logs.SelectMany(static log => log.Value.Select((_, i) => (log.Key, i))), place, (kafka, i, offset) => logs[kafka][i] = offset);
     }
 
     /// <summary>What Federation's brokers would say after the topic's task.</summary>

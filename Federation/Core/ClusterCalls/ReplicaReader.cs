@@ -27,12 +27,15 @@ internal static class ReplicaReader
         .. answers.SelectMany(static answer => answer.Topics).GroupBy(static topic => topic.TopicId).Select(static views =>
         {
             var newest = views.MaxBy(static view => (view.FencingEpoch, view.HomeRegion is null))!;
-            var ends = Enumerable.Range(0, views.Max(static view => view.LogEndOffsets.Count))
-                .Select(i => views.Max(view => i < view.LogEndOffsets.Count ? view.LogEndOffsets[i] : -1));
-            return new ReplicaState(views.Key, newest.HomeRegion, Math.Max(1, newest.FencingEpoch), [.. ends])
+            var ends = Highest([.. views.Select(static view => view.LogEndOffsets)]);
+            return new ReplicaState(views.Key, newest.HomeRegion, Math.Max(1, newest.FencingEpoch), ends)
             {
+                Starts = Highest([.. views.Select(static view => view.LogStartOffsets)]),
                 HasContinued = views.Any(view => view.HasContinued && view.FencingEpoch == newest.FencingEpoch),
             };
         }),
     ];
+
+    private static List<long> Highest(List<List<long>> views) =>
+        [.. Enumerable.Range(0, views.Max(static view => view.Count)).Select(i => views.Max(view => i < view.Count ? view[i] : -1))];
 }

@@ -9,6 +9,9 @@ public sealed record ReplicaState(Guid TopicId, string? Source, long FencingEpoc
     /// <inheritdoc cref="Protocol.Wire.Messages.DescribeHomesResponse.TopicHome.HasContinued"/>
     internal bool HasContinued { get; init; }
 
+    /// <summary>Like <see cref="Ends"/>, the log start offsets. Empty from older versions, and from Apache Kafka outside moves.</summary>
+    internal IReadOnlyList<long> Starts { get; init; } = [];
+
     /// <summary>Whether all end offsets are known.</summary>
     public bool IsComplete => Ends.All(static end => end >= 0);
 

@@ -178,6 +178,7 @@ internal sealed class HomeUnit(
 
         // If the switch fails, the next attempt has to look again.
         attempts.Drained.Clear();
+        yield return All.One(DeletedRecords.Await(machine, Move.From, members.Select(static member => member.Topic)));
     }
 
     private IEnumerable<RegionCall> AwaitLink(MemberState member)

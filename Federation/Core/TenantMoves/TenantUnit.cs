@@ -114,12 +114,14 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
         yield return All.Calls(_shared.WhyBehind() is { } lacked ? [new Fail(lacked)] : []);
         run.Awaited = $"{run.To} does not have all topics";
         yield return All.One(work.Topics.Match(source, _target));
+        var deletionsEnd = run.Machine.Now + (MaxPause / 2 < DeletedRecords.Timeout ? MaxPause / 2 : DeletedRecords.Timeout);
         while (run.Bug != MoveBug.CopyNotAwaited)
         {
             if (work.Topics.WhyBehind(source, GoalOf) is not { } why)
             {
                 yield return (_target = run.Target()).Read(withSettings: true);
-                if (WhyUnequal(source, _target) is not { } unequal || IsAhead(source, _target))
+                var unequal = WhyUnequal(source, _target) ?? (run.Machine.Now < deletionsEnd ? WhyStartsDiffer(source, _target) : null);
+                if (unequal is null || IsAhead(source, _target))
                 {
                     break;
                 }
@@ -270,6 +272,12 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 
     private static bool IsSameLayout(ClusterTopics one, ClusterTopics other) => one.Topics.Count == other.Topics.Count && one.Topics.Values.Zip(other.Topics.Values)
         .All(static pair => (pair.First.Id, pair.First.Logs.Length) == (pair.Second.Id, pair.Second.Logs.Length) && pair.First.Settings.SequenceEqual(pair.Second.Settings));
+
+    /// <summary>See <see cref="DeletedRecords"/>. A mirror gets its log start from its home after the move.</summary>
+    private string? WhyStartsDiffer(ClusterTopics source, ClusterTopics target) => source.Topics.Values
+        .Where(topic => !run.Move.Topics[topic.Name].IsMirror && !topic.IsCompacted)
+        .Where(topic => topic.Logs.Zip(target.Topics[topic.Name].Logs).Any(static both => both.First.Start > both.Second.Start))
+        .Select(topic => $"{run.To} still has deleted records of {topic.Name}").FirstOrDefault();
 
     private string? WhyUnequal(ClusterTopics source, ClusterTopics target)
     {

@@ -38,5 +38,9 @@ public sealed partial class DescribeHomesResponse
         /// <summary>Since the last failover, a log has continued after the object store's records, because its disk lacked them.</summary>
         [Field("0+", Tag = 0, Tagged = "0+")]
         public bool HasContinued { get; set; }
+
+        /// <summary>The log start offset of each partition, by number; -1 if this broker does not lead it.</summary>
+        [Field("0+", Tag = 1, Tagged = "0+")]
+        public List<long> LogStartOffsets { get; set; } = [];
     }
 }

@@ -46,7 +46,7 @@ public sealed class FailedOverTopicTests
             Reload();
         }
 
-        Assert.Empty(_world.Stored.Partitions);
+        Assert.Empty(_world.Stored!.Partitions);
         Assert.Equal(expected, Commit(Cluster(failover), isUncertain));
 
         Add(Cluster(failover));

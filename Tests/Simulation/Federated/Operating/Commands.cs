@@ -86,7 +86,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.DeleteRecords or Command.DeleteTopic => world.Plan.Has(Feature.Deletions) ? 3 : 0,
         Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
         Command.MoveReader => applications.Reading?.FreeClusters.Any() == true ? 6 : 0,
-        Command.Revoke => applications.Reading?.Reads(_orders) == true ? 2 : 0,
+        Command.Revoke => applications.Reading?.Reads(_orders) == true ? 5 : 0,
         Command.GrantAgain => applications.Reading?.Reads(_orders) == false ? 40 : 0,
         >= Command.SwitchClients when applications.Followers is null => 0,
         Command.SwitchClients => 8,

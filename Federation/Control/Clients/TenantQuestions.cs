@@ -24,21 +24,25 @@ internal static class TenantQuestions
                 .ToDictionary(static group => group.Name, static group => group.Members.Any(MayRead));
             unreadable.Keys.ToList().ForEach(group => occupied[group] = true);
             List<string> attached = [.. from grant in cluster.Image.GrantsTo(tenant) where grant.Alias != null select grant.ClusterName];
+            var own = metadata.Topics.FindAll(topic => IsOwn(topic.Name));
+            var shared = attached.Count == 0 ? null : await calls.LayoutAsync(attached, end).ConfigureAwait(false);
             return new TenantFacts(
                 occupied,
-                metadata.Topics.Where(topic => IsOwn(topic.Name)).ToDictionary(
+                own.ToDictionary(
                     static topic => topic.Name!,
                     static topic => topic.Partitions.Select(static p => p.LeaderEpoch).DefaultIfEmpty().Min()))
             {
-                Attached = attached.Count == 0 ? null : await ReadAttachedAsync(calls, attached, end).ConfigureAwait(false),
+                Attached = shared is null ? null : await ReadAttachedAsync(calls, shared, end).ConfigureAwait(false),
+                PartitionEpochs = own.Concat(shared?.Topics ?? []).ToDictionary(
+                    static topic => topic.Name!,
+                    static topic => topic.Partitions.OrderBy(static p => p.PartitionIndex).Select(static p => p.LeaderEpoch).ToArray()),
             };
         },
         cancel);
 
     private static async Task<Dictionary<string, AttachedLog>> ReadAttachedAsync(
-        ClusterClient calls, List<string> topics, CancellationToken cancel)
+        ClusterClient calls, ClusterLayout layout, CancellationToken cancel)
     {
-        var layout = await calls.LayoutAsync(topics, cancel).ConfigureAwait(false);
         var ends = await new ClusterLogs(calls, layout).OffsetsAsync(layout.Partitions, ClusterLogs.Latest, cancel).ConfigureAwait(false);
         return new(
             from topic in layout.Topics

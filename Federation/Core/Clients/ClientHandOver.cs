@@ -30,12 +30,13 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     private readonly SortedSet<string> _groups = new(StringComparer.Ordinal);
     private RegionClients _clients = null!;
     private IReadOnlyDictionary<string, int>? _epochs;
+    private List<SwitchEpochs>? _topicEpochs;
 
     /// <summary>The groups whose members had not left in time.</summary>
     public List<string> Removed { get; } = [];
 
     /// <summary>Read it just before the routes change, because homes may move until then.</summary>
-    public RegionShift Shift => ClientEpochs.Needed(machine.Image, tenant, (from.Name, to.Name), _epochs);
+    public RegionShift Shift => ClientEpochs.Needed(machine.Image, tenant, (from.Name, to.Name), _epochs) with { Topics = _topicEpochs };
 
     private List<FederatedTopic> Topics =>
     [
@@ -52,7 +53,15 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
             yield return new All([AwaitMembers().Concat(AwaitOffsets()), AwaitRecords(), AwaitSharedRecords()]);
         }
 
-        yield return Ask(() => new ReadTenantFacts(to, tenant), facts => _epochs = facts.AllEpochs());
+        yield return Ask(() => new ReadTenantFacts(to, tenant), KeepEpochs);
+    }
+
+    private void KeepEpochs(TenantFacts facts)
+    {
+        var read = Planned(isGroup: false).ToHashSet();
+        var topics = machine.Image.OwnAndSharedTopics(tenant)
+            .OrderByDescending(topic => read.Contains(machine.Image.NameFor(tenant, topic.ClusterName)));
+        (_epochs, _topicEpochs) = (facts.AllEpochs(), SwitchEpochs.Of(topics, to, facts));
     }
 
     private IEnumerable<RegionCall> AwaitGateways()

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Federation.Core.Homes;
 
 namespace Federation.Core.Clients;
@@ -19,7 +20,16 @@ public sealed record ClientChange(ClientRoutes Next, long CommitWaitMs, Immutabl
 public sealed record ClientUse(string From, string To, string Name, bool IsGroup);
 
 /// <summary>A number that a region's gateways add to leader epochs.</summary>
-public sealed record RegionShift(string Region, long Shift);
+public sealed record RegionShift(string Region, long Shift)
+{
+    /// <summary>The region's own epochs at the last switch that has read them; null for none.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<SwitchEpochs>? Topics { get; init; }
+
+    internal static RegionShift Merge(RegionShift earlier, RegionShift later) =>
+        later with { Shift = Math.Max(earlier.Shift, later.Shift), Topics = later.Topics ?? earlier.Topics };
+}
 
 /// <summary>What the control ledger has about the regions of a tenant's clients. Immutable.</summary>
 /// <param name="Number">Rises when a change begins, and when a failover changes the routes.</param>
@@ -53,7 +63,7 @@ public sealed record ClientRouting(long Number, ClientRoutes Routes, ImmutableAr
 
     internal ClientRouting Raise(IEnumerable<RegionShift> shifts) => this with
     {
-        Shifts = [.. Shifts.Concat(shifts).GroupBy(static one => one.Region, static (_, same) => same.MaxBy(one => one.Shift)!)],
+        Shifts = [.. Shifts.Concat(shifts).GroupBy(static one => one.Region, static (_, same) => same.Aggregate(RegionShift.Merge))],
     };
 
     /// <summary>Whether a region serves a principal now, but not after the change that runs.</summary>

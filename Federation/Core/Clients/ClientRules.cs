@@ -49,16 +49,7 @@ internal static class ClientRules
                 Removed = null,
             },
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
-            FederationCommand.EndClientChange end => Changed(routing, routing.Change!.Next, end.Shifts, now) with
-            {
-                // After a change that moves no client, those that still arrive are from the loss. So are those that a cut-off
-                // region sends away when it returns.
-                IsAfterLoss = routing.Change is { Skipped.IsEmpty: false } or { HidesTruncation: true }
-                    || HidesTruncation(image, command.Tenant, routing.Change)
-                    || (routing is { IsRecent: true, IsAfterLoss: true }
-                        && (end.Shifts is [] || image.OwnAndSharedTopics(command.Tenant).Any(AwaitsHiddenTruncation))),
-                Removed = end.Removed,
-            },
+            FederationCommand.EndClientChange end => Ended(image, routing, end, now),
             FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },
             _ => routing with { Routes = routing.Routes.WithoutReturns(), IsRecent = false },
         };
@@ -99,6 +90,18 @@ internal static class ClientRules
             image.Tenants.Tenants.Keys.Select(tenant => WhyNeeded(image, tenant, remove.Region.Equals)).OfType<string>().FirstOrDefault(),
         _ => null,
     };
+
+    private static ClientRouting Ended(FederationImage image, ClientRouting routing, FederationCommand.EndClientChange end, Now now)
+    {
+        // After a change that moves no client, those that still arrive are from the loss. So are those that a cut-off
+        // region sends away when it returns.
+        var change = routing.Change!;
+        var isAfterLoss = change is { Skipped.IsEmpty: false } or { HidesTruncation: true } || HidesTruncation(image, end.Tenant, change)
+            || (routing is { IsRecent: true, IsAfterLoss: true }
+                && (end.Shifts is [] || image.OwnAndSharedTopics(end.Tenant).Any(AwaitsHiddenTruncation)));
+        var shifts = isAfterLoss ? end.Shifts.Select(SwitchEpochs.AfterLoss) : end.Shifts;
+        return Changed(routing, change.Next, shifts, now) with { IsAfterLoss = isAfterLoss, Removed = end.Removed };
+    }
 
     private static bool AwaitsHiddenTruncation(FederatedTopic topic) => !topic.Cuts.IsEmpty && ClientEpochs.HasForeignEpochs(topic);
 

@@ -28,6 +28,11 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     /// <summary>After a loss, nothing has waited for the mirrors.</summary>
     private bool MayLag => routing is { IsRecent: true, IsAfterLoss: true } && (topic.Home != region || topic.IsCutDue(region));
 
+    /// <summary>The epoch to ask the region's cluster about. One that may be from Apache Kafka can have ended long ago here.</summary>
+    public int ToCluster(int partition, int asked) =>
+        asked < 0 || asked >= HomeEpochs.FirstLeaderEpochOf(1) || HasOnlyOwnEpochs || routing is { IsRecent: true, IsAfterLoss: true }
+            ? asked : Math.Max(asked, SwitchEpochs.In(routing, topic, region).ElementAtOrDefault(partition));
+
     /// <summary>Corrects a successful answer of the region's cluster. Returns whether the ledger has decided the end.</summary>
     /// <param name="asked">The epoch that the consumer has named.</param>
     public bool Correct(EpochEndOffset answer, int asked)
@@ -52,7 +57,7 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     /// <param name="found">The epoch that the cluster has found for the consumer's.</param>
     private long? FromLedger(int partition, int asked, int found) =>
         !ClientEpochs.HasForeignEpochs(topic) || HasOnlyOwnEpochs ? null
-        : (FailoverEpochs.Includes(asked) && asked >= FailoverEpochs.Of(topic, region)) || HasEndedAsPlanned(found) ? NotTruncated
+        : FailoverEpochs.Includes(asked) && asked >= FailoverEpochs.Of(topic, region) ? NotTruncated
         : !routing.IsRecent ? null
         : routing.IsAfterLoss ? AfterLoss(partition, asked, found)
         : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked, asked)
@@ -85,14 +90,6 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
             _ => NotTruncated,
         };
     }
-
-    /// <summary>
-    /// Apache Kafka gives new records low epochs, which have long ended on our brokers. If only planned changes have ended them, nothing
-    /// was truncated, however late the consumer arrives.
-    /// </summary>
-    private bool HasEndedAsPlanned(int found) => !routing.Shifts.IsEmpty
-        && topic is { FencingEpoch: > 1, LastFailover: 0, ReservedEpoch: 0, Forks.IsEmpty: true, Cuts.IsEmpty: true }
-        && !topic.IsOnKafka(region) && found < HomeEpochs.FirstLeaderEpochOf(1);
 
     private bool HasGotClients(RegionId one) => routing.Shifts.Any(shift => shift.Region == one.Name);
 

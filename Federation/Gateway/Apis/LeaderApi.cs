@@ -62,7 +62,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     /// <param name="broker">Null if no broker can be reached.</param>
     protected virtual bool Sends(GatewayRequest r, UpstreamBroker? broker, TRequest part) => true;
 
-    /// <summary>The part as it is sent, with the topic ids of the broker's cluster.</summary>
+    /// <summary>The part as it is sent, with the topic ids and leader epochs of the broker's cluster.</summary>
     protected virtual TRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, TRequest part) => part;
 
     /// <summary>Sends a part, and returns the broker's answer.</summary>

@@ -2,6 +2,7 @@ using Federation.Core.Clients;
 using Federation.Core.Groups;
 using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
+using Federation.Gateway.Upstream;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Topic = Protocol.Wire.Messages.OffsetForLeaderEpochRequest.OffsetForLeaderTopic;
@@ -40,6 +41,10 @@ internal sealed class OffsetForLeaderEpochApi
 
     protected override void AddPartitions(TopicAnswer into, TopicAnswer more) => into.Partitions.AddRange(more.Partitions);
 
+    /// <summary>Sends a copy, because <see cref="Clean"/> needs the epochs that the consumer has named.</summary>
+    protected override OffsetForLeaderEpochRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, OffsetForLeaderEpochRequest part) =>
+        With(part, part.Topics.ConvertAll(topic => EndsOf(r, topic.Topic) is { } ends ? ToCluster(topic, ends) : topic));
+
     protected override void Clean(GatewayRequest r, OffsetForLeaderEpochResponse response)
     {
         var asked = ((OffsetForLeaderEpochRequest)r.Message!).Topics
@@ -69,4 +74,11 @@ internal sealed class OffsetForLeaderEpochApi
                 Replaced = r.ReplacementOf(r.Attached.ByClusterName(clusterName)),
             }
             : null;
+
+    private Topic ToCluster(Topic topic, EpochEnds ends) => With(topic, topic.Partitions.ConvertAll(p => new Topic.OffsetForLeaderPartition
+    {
+        Partition = p.Partition,
+        CurrentLeaderEpoch = p.CurrentLeaderEpoch,
+        LeaderEpoch = ends.ToCluster(p.Partition, p.LeaderEpoch),
+    }));
 }

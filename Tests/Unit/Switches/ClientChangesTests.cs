@@ -170,18 +170,39 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
-    public void A_late_consumer_with_an_epoch_of_Apache_Kafka_keeps_its_position_after_planned_moves()
+    public void A_late_consumer_gets_the_end_of_the_epoch_that_its_new_region_had_at_the_switch()
     {
-        var moved = _ledger.Orders with { IsRebuilt = true, FencingEpoch = 3 };
-        bool Keeps(FederatedTopic topic, int epoch = 0) => EndFromLedger(topic, Us, epoch) == EpochEnds.NotTruncated;
-        Assert.False(Keeps(moved));
+        var orders = PutOnKafka();
+        Assert.Equal(0, AskedOfCluster(orders, 0));
         Ask(ToUs);
         Run(400);
-        Assert.True(Keeps(moved));
-        Assert.False(Keeps(moved, HomeEpochs.FirstLeaderEpochOf(3)));
-        Assert.False(Keeps(moved with { LastFailover = 2 }));
-        Assert.False(Keeps(moved with { IsRebuilt = false }));
-        Assert.False(Keeps(moved with { KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] }));
+        Assert.Null(EndFromLedger(orders, Us));
+        Assert.Equal((-1, 3, 4), (AskedOfCluster(orders, -1), AskedOfCluster(orders, 0), AskedOfCluster(orders, 4)));
+        Assert.Equal(0, AskedOfCluster(orders, 0, partition: 2));
+        Assert.Equal(0, AskedOfCluster(orders with { LastFailover = 2 }, 0));
+        Assert.Equal(0, AskedOfCluster(orders with { KafkaReplicas = [new(Us, Guid.AllBitsSet, IsFilling: false)] }, 0));
+    }
+
+    [Theory]
+    [InlineData(0, 3)]
+    [InlineData(2, 0)]
+    public void From_a_lost_region_it_does_so_only_if_no_failover_has_truncated_its_topic(long lastFailover, int asked)
+    {
+        var orders = PutOnKafka(lastFailover);
+        _down = Eu;
+        Ask(ToUs, skipsUnreachable: true, isForced: true);
+        Run(400);
+        Assert.Equal(("us", asked), (Serving, AskedOfCluster(orders, 0)));
+    }
+
+    [Theory]
+    [InlineData(1, SwitchEpochs.MaxTopics)]
+    [InlineData(100, SwitchEpochs.MaxPartitions / 100)]
+    public void The_ledger_keeps_a_limited_number_of_these_epochs(int partitions, int topics)
+    {
+        var facts = FactsOf(Us, [.. Enumerable.Repeat(1, partitions)]);
+        Assert.Null(SwitchEpochs.Of([_ledger.Orders], Us, facts));
+        Assert.Equal(topics, SwitchEpochs.Of(Enumerable.Repeat(PutOnKafka(), 1_000), Us, facts)!.Count);
     }
 
     [Fact]
@@ -427,9 +448,11 @@ public sealed class ClientChangesTests
     [Fact]
     public void Records_and_snapshots_keep_the_routes()
     {
+        PutOnKafka();
         Ask(new ClientWish.Standby(null, "eu", "us"));
         _behind = "offset";
         Ask(ToUs);
+        Assert.Contains(Routing.Shifts, static shift => shift.Topics is [_]);
         var (codec, record, image) = (new ControlCodec(), new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
         codec.WriteRecord(record, new FederationRecord.ClientsRouted("demo", Routing));
         codec.WriteImage(image, _ledger.Image);
@@ -439,6 +462,25 @@ public sealed class ClientChangesTests
             [read.Routing, ClientRouting.Of(codec.ReadImage(image.WrittenSpan), "demo")],
             copy => Assert.Equal(JsonSerializer.Serialize(Routing), JsonSerializer.Serialize(copy)));
     }
+
+    private FederatedTopic PutOnKafka(long lastFailover = 0)
+    {
+        var orders = _ledger.Orders with
+        {
+            LastFailover = lastFailover,
+            KafkaReplicas = [new(Eu, OrdersId, IsFilling: false), new(Us, OrdersId, IsFilling: false)],
+        };
+        _ledger.Image = _ledger.Image with { Topics = _ledger.Image.Topics.SetItem(orders.ClusterName, orders) };
+        return orders;
+    }
+
+    private TenantFacts FactsOf(RegionId region, int[] epochs) => new(region == Eu ? _groups : [], new Dictionary<string, int>())
+    {
+        PartitionEpochs = new Dictionary<string, int[]> { ["demo.orders"] = epochs },
+    };
+
+    private int AskedOfCluster(FederatedTopic topic, int epoch, int partition = 1) =>
+        new EpochEnds(Routing, topic, Us).ToCluster(partition, epoch);
 
     private long? EndFromLedger(FederatedTopic topic, RegionId region, int epoch = 0) =>
         Corrected(topic, region, epoch).EndOffset is >= 0 and var end ? end : null;
@@ -463,7 +505,7 @@ public sealed class ClientChangesTests
     {
         RegionCall.Execute execute => _ledger.Do(execute.Command),
         ReadTenantFacts read when read.Region == _down => new RegionFailure("down"),
-        ReadTenantFacts read => new TenantFacts(read.Region == Eu ? _groups : [], new Dictionary<string, int>()),
+        ReadTenantFacts read => FactsOf(read.Region, [1, 3]),
         ReadClients read when read.Region == _down => new RegionFailure("down"),
         ReadClients read => new RegionClients(
             [.. _clients.Where(one => one.Region == read.Region.Name).Select(static one => one.Client)],

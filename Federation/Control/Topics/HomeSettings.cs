@@ -30,6 +30,8 @@ public sealed partial class HomeSettings : IAsyncDisposable
     private readonly TimeSpan _pause;
     private readonly ILogger _logger;
     private readonly BackgroundLoop _loop;
+    private readonly BackgroundLoop _newTopics;
+    private FederationImage _seen;
 
     // The topics that had another home at the last complete check.
     private HashSet<Guid> _elsewhere = [];
@@ -45,9 +47,41 @@ public sealed partial class HomeSettings : IAsyncDisposable
         _pause = pause ?? ShortestPause;
         _loop = new("comparing the settings of the region's topics with the ledger", _pause, cluster.Clock, logger);
         _loop.Start(RunAsync);
+        _seen = ledger.Image;
+        _newTopics = new("reading the settings of newly mirrored topics", _pause, cluster.Clock, logger);
+        ledger.Changed += _newTopics.Wake;
+        _newTopics.Start(NoteNewTopicsAsync);
     }
 
-    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        _ledger.Changed -= _newTopics.Wake;
+        await _newTopics.DisposeAsync().ConfigureAwait(false);
+        await _loop.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private static bool IsNewlyMirrored(TopicChange change) => change.After is { HomeId: { } id, Mirrors.IsEmpty: false }
+        && (change.Before is not { Mirrors.IsEmpty: false } before || before.HomeId != id);
+
+    /// <summary>A topic may fail over before the next check, and a new home on Apache Kafka takes some defaults from the ledger.</summary>
+    private async Task<TimeSpan> NoteNewTopicsAsync(CancellationToken cancel)
+    {
+        (var before, _seen) = (_seen, _ledger.Image);
+        var added = _seen.TopicsChangedSince(before).Where(IsNewlyMirrored).Select(static change => change.After!);
+        try
+        {
+            foreach (var topics in added.Where(topic => topic.Home == _region).Chunk(NotesAtOnce))
+            {
+                await NoteDefaultsAsync(topics, cancel).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (BrokerFailure.Is(e))
+        {
+            // The next check reads them.
+        }
+
+        return Timeout.InfiniteTimeSpan;
+    }
 
     private async Task<TimeSpan> RunAsync(CancellationToken cancel)
     {

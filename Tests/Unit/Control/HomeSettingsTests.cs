@@ -104,6 +104,23 @@ public sealed class HomeSettingsTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_defaults_of_a_new_mirrored_topic_do_not_wait_for_the_next_check()
+    {
+        var time = new SetTime();
+        _broker.Answer = _ => new(new DescribeConfigsResponse
+        {
+            Results = [new() { ResourceName = "demo.new", Configs = [new() { Name = "retention.ms", Value = "9", ConfigSource = 4 }] }],
+        });
+        await using var admin = new ClusterAdmin([new("127.0.0.1", _broker.EndPoint.Port)], new Clock(time));
+        await using var settings = new HomeSettings(new("eu"), _store, admin, NullLogger.Instance, TimeSpan.FromHours(1));
+        await Wait.UntilAsync(() => time.Timers.Contains(TimeSpan.FromHours(1)));
+        _store.Execute(new FederationCommand.CreateTopic("demo", "new", 1, "eu", ["us"], new Dictionary<string, string>()));
+        _store.Execute(new FederationCommand.NoteHome("demo", "new", Guid.NewGuid()));
+        await Wait.UntilAsync(() => _store.Image.Topics["demo.new"].Defaults is not null);
+        Assert.Equal("9", _store.Image.Topics["demo.new"].Defaults!["retention.ms"]);
+    }
+
+    [Fact]
     public void What_a_former_home_says_changes_nothing()
     {
         var before = _store.Image;

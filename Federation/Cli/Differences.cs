@@ -2,7 +2,7 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
 
-/// <summary>Prints which guarantees a change lacks on Apache Kafka, before a command makes it.</summary>
+/// <summary>Prints which guarantees a change lacks, for example on Apache Kafka, before a command makes it.</summary>
 internal static class Differences
 {
     public static Task OfMirrorsAsync(ControlClient client, string? tenant, string[]? regions, CancellationToken cancel) =>

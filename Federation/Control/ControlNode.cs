@@ -319,7 +319,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
 
     /// <summary>The guarantees that new mirrors in some regions would lack on Apache Kafka; without regions, those that a move would lack.</summary>
     internal Task<string[]> DifferencesAsync(MoveBody move, string[] mirrors, CancellationToken cancel) => mirrors.Length == 0
-        ? Task.FromResult(KafkaDifferences.OfMoves(Moves.Matching(move), move.To, move.Failover))
+        ? Moves.DifferencesAsync(move, cancel)
         : KafkaDifferences.OfMirrorsAsync(
             move.Tenant is { } name && TenantId.IsLegal(name) ? new(name) : TenantId.Development,
             mirrors.Distinct().Where(static region => RegionId.IsLegal(region)).Select(region => options.PeerOf(new(region))).OfType<IRegionPeer>(),

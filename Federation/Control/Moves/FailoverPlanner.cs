@@ -6,6 +6,7 @@ using Federation.Control.Topics.Inventory;
 using Federation.Core.Bundles;
 using Federation.Core.Clients;
 using Federation.Core.Connections;
+using Federation.Core.Cuts;
 using Federation.Core.Grants;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -95,7 +96,8 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             .ToArray();
         var unlisted = listed?.Unknown.Where(one => one.Region == region).Select(one => $"some applications of {region}: {one.Reason}");
         unknown = [.. unknown, .. unlisted ?? []];
-        var cuts = bundles.Select(bundle => CutRules.WhyNoCut(image.LogOf(bundle)) is { } noCut
+        string? WhyNoCut(FederatedBundle one) => CutRules.WhyNoCut(image.LogOf(one)) ?? CutForecast.WhyUncertain(image, one, mirrors);
+        var cuts = bundles.Select(bundle => WhyNoCut(bundle) is { } noCut
             ? $"which transactions of bundle {bundle.Tenant}.{bundle.Name} stay whole: {noCut}"
             : $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
             + (atRisk.Where(topic => topic.Tenant == bundle.Tenant.Name && bundle.Covers(topic.Topic)).Select(static topic => topic.Topic).FirstOrDefault() is { } alone

@@ -3,6 +3,7 @@ using Federation.Control.Bundles;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Bundles;
+using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Hosting;
@@ -153,6 +154,16 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         + (body.From is { } from ? $" has its home in {from} and a mirror in another region" : "");
 
     /// <summary>Asks the regions with mirrors of some topics what they have now.</summary>
+    /// <summary>The guarantees that a move would lack.</summary>
+    internal async Task<string[]> DifferencesAsync(MoveBody move, CancellationToken cancel)
+    {
+        var (image, topics) = (ledger.Image, Matching(move));
+        List<string> lacking = [.. KafkaDifferences.OfMoves(topics, move.To, move.Failover)];
+        var bundles = topics.Where(topic => move.Failover && topic.IsCommitLog).Select(image.BundleOf).OfType<FederatedBundle>();
+        await RegionDriver.RunAsync(_ => CutForecast.Read(image, bundles, lacking), Effects, clock, cancel).ConfigureAwait(false);
+        return [.. lacking];
+    }
+
     internal async Task<MirrorReports> ReadMirrorsAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)
     {
         MirrorReports reports = null!;

@@ -95,11 +95,13 @@ internal sealed class SchemaWriter(World world) : Application(world)
 
     private static async Task<List<JsonNode>> SchemasInAsync(KafkaClient client, string fork)
     {
-        var schemas = new List<JsonNode>();
+        var (schemas, endMs) = (new List<JsonNode>(), World.NowMs + 10_000);
         var (next, end) = (await client.OffsetOfAsync(fork, 0, Reads.Earliest), await client.OffsetOfAsync(fork, 0, Reads.Latest));
         while (next < end)
         {
-            var batches = new RecordBatchReader((await client.FetchBatchesAsync(fork, 0, next, isCommitted: false)).Records.Memory.Span);
+            var fetched = World.NowMs < endMs ? await client.FetchBatchesAsync(fork, 0, next, isCommitted: false)
+                : throw new RequestFailedException(ApiKey.Fetch, ErrorCode.OffsetNotAvailable);
+            var batches = new RecordBatchReader(fetched.Records.Memory.Span);
             while (batches.MoveNext())
             {
                 next = batches.Header.NextOffset;

@@ -15,8 +15,8 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
     /// while the topic's writes are held (<see cref="PartitionTableOptions.HoldsWrites"/>, <see cref="PartitionTableOptions.IsUncompared"/>,
     /// <see cref="PartitionHistory.IsEndUnknown"/>).
     /// </summary>
-    public bool IsWritable => (!Topic.Settings.NeedsLease || Services.Lease.Covers(Topic.Id)) && Services.Options.HoldsWrites?.Invoke(Topic.Id) != true
-        && (Topic.Settings.Rpo?.Max != TimeSpan.Zero || Services.Options.IsUncompared?.Invoke(Topic.Id) != true) && !Partition.History.IsEndUnknown;
+    public bool IsWritable => (!Topic.Settings.NeedsLease || Services.Lease.Covers(Topic.Id))
+        && !Partition.Home.MayLackRecords && !Partition.History.IsEndUnknown;
 
     /// <summary>See <see cref="Partition.Append(Memory{byte}, short, ICommitWaiter?, int, bool)"/>.</summary>
     /// <param name="guard">For a transactional batch: the guard of its verification.</param>

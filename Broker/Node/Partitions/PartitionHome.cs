@@ -21,6 +21,10 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
     /// <summary>Whether that has happened since the topic's last failover.</summary>
     public bool HasContinued => ContinuedInEpoch >= Math.Max(1, FailoverEpoch(Topic.Image));
 
+    /// <summary>Whether the broker has yet to learn since its start that no mirror has further records.</summary>
+    public bool MayLackRecords => Services.Options.HoldsWrites?.Invoke(Topic.Id) == true
+        || (Topic.Settings.Rpo?.Max == TimeSpan.Zero && Services.Options.IsUncompared?.Invoke(Topic.Id) == true);
+
     /// <summary>
     /// Whether a marker from this cluster is appended. A home that hands the topic over takes only those that end a transaction, so its log grows no more once none is open.
     /// Other mirrors take none, because their home has ended the transaction. The caller holds the lock.
@@ -32,8 +36,7 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
     /// A coordinator from an old disk does not know the transactions that are open in the bucket. Its producers would continue them, and a
     /// planned move would wait for ever. So this ends them first. False while a mirror may still have their ends, or after an error.
     /// </summary>
-    public bool TryEndForgotten() => ContinuedInEpoch == 0
-        || (Services.Options.HoldsWrites?.Invoke(Topic.Id) != true && EndInherited() == ErrorCode.None);
+    public bool TryEndForgotten() => ContinuedInEpoch == 0 || (!MayLackRecords && EndInherited() == ErrorCode.None);
 
     /// <summary>The producers with an open transaction.</summary>
     public List<ActiveProducer> OpenTransactions() => FindOpen(static _ => true);
@@ -52,6 +55,12 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
         var hasNoProducers = Log.Producers is null && ContinuedInEpoch == 0;
         if (hasNoProducers || image.HasAnotherHome || !Partition.IsLeader || Log.Current is not { } log || failoverEpoch == 0)
         {
+            return ErrorCode.None;
+        }
+
+        if (HasContinued && MayLackRecords)
+        {
+            // A marker would take the offset of a mirror's record, and all from there on would become a fork. The first write ends them.
             return ErrorCode.None;
         }
 

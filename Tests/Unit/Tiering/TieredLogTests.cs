@@ -63,6 +63,20 @@ public class TieredLogTests
     }
 
     [Fact]
+    public async Task A_transaction_whose_end_was_lost_with_the_disk_stays_open_while_a_mirror_may_have_further_records()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await LoseDiskWithOpenTransactionAsync(node, holdsWrites: true);
+
+        Assert.Equal(ErrorCode.None, node.Partition.Home.EndInherited());
+        Assert.Single(node.Partition.Home.OpenTransactions());
+
+        node.HoldsWrites = false;
+        await Wait.UntilAsync(node.Partition.Home.TryEndForgotten, "the transaction is not ended");
+        Assert.Empty(node.Partition.Home.OpenTransactions());
+    }
+
+    [Fact]
     public async Task A_mirror_compares_its_last_batch_with_its_homes_although_only_the_store_has_it()
     {
         await using var node = await TieredNode.StartAsync();
@@ -194,7 +208,7 @@ public class TieredLogTests
         await Wait.UntilAsync(async () => await node.ListOffsetAsync(-5) == 5);
     }
 
-    private static async Task LoseDiskWithOpenTransactionAsync(TieredNode node)
+    private static async Task LoseDiskWithOpenTransactionAsync(TieredNode node, bool holdsWrites = false)
     {
         await node.ProduceAsync(1);
         var open = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
@@ -203,9 +217,10 @@ public class TieredLogTests
         await node.UntilAllIsRemoteAsync();
         var folder = node.Partition.Log.Current!.Folder;
 
+        node.HoldsWrites = holdsWrites;
         await node.Broker.RestartAsync(() => Directory.Delete(folder, recursive: true));
 
-        await Wait.UntilAsync(() => node.Partition.IsWritable, "the partition accepts no writes");
+        await Wait.UntilAsync(() => holdsWrites ? node.Partition.Home.HasContinued : node.Partition.IsWritable, "the log does not go on");
         Assert.True(node.Partition.Home.HasContinued);
     }
 }

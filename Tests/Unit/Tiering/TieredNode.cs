@@ -28,6 +28,8 @@ internal sealed class TieredNode : IObjectStore, IAsyncDisposable
 
     public Guid TopicId { get; private set; }
 
+    public bool HoldsWrites { get; set; }
+
     /// <summary>Whether all calls of the store fail.</summary>
     public bool IsDown { get; set; }
 
@@ -54,6 +56,7 @@ internal sealed class TieredNode : IObjectStore, IAsyncDisposable
         node.Broker = await GroupNode.StartAsync(configure: options => options with
         {
             Tiering = new(node) { CacheBytes = CacheBytes, PageSegments = pageSegments },
+            HoldsWrites = _ => node.HoldsWrites,
             Properties = new Dictionary<string, string> { ["remote.log.manager.task.interval.ms"] = "50" },
         });
         var all = new Dictionary<string, string?> { ["remote.storage.enable"] = "true", ["segment.bytes"] = "1048576", ["local.retention.bytes"] = "0" };

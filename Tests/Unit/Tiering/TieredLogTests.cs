@@ -217,6 +217,8 @@ public class TieredLogTests
         await node.UntilAllIsRemoteAsync();
         var folder = node.Partition.Log.Current!.Folder;
 
+        // The tests look for the abort marker on the disk.
+        await node.AlterAsync(ConfigResourceType.Topic, "t", ("local.retention.bytes", "-2"));
         node.HoldsWrites = holdsWrites;
         await node.Broker.RestartAsync(() => Directory.Delete(folder, recursive: true));
 

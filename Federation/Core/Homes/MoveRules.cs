@@ -316,7 +316,8 @@ internal static class MoveRules
 
         return evidence is null ? null : evidence with
         {
-            IsFenced = evidence.IsFenced && evidence.Ranges.All(IsFencedAt),
+            // A mirror on Apache Kafka can reach these offsets with a client's records. Only the old home's return shows that.
+            IsFenced = evidence.IsFenced && evidence.Ranges.All(IsFencedAt) && !topic.Mirrors.Any(topic.IsOnKafka),
             Incarnation = topic.IsStartUnknown ? null : image.ClusterOf(topic.Home, topic.Tenant).Incarnation,
             Gateways = evidence.Gateways?.HomeSince == topic.HomeSince ? evidence.Gateways : null,
         };

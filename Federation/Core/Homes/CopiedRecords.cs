@@ -69,6 +69,27 @@ internal sealed class CopiedRecords
         }
     }
 
+    /// <summary>
+    /// After <see cref="TakePresent"/>: the link's batches of which the topic has a part, each with the positions of its other records.
+    /// A tenant's move joins a client's records with the mirrored ones.
+    /// </summary>
+    public Dictionary<long, HashSet<int>> TakePartlyPresent(Func<long, bool> isLacking)
+    {
+        var parts = new Dictionary<long, HashSet<int>>();
+        foreach (var (offset, _, records) in _ofFork.Where(batch => batch.IsOfLink && isLacking(batch.Offset)))
+        {
+            var missing = Enumerable.Range(0, records.Count).ToHashSet();
+            foreach (var (position, record) in records.Index().Where(one => _inHome[one.Item].All > 0))
+            {
+                Count(record, -1, isOfLink: false);
+                missing.Remove(position);
+                parts[offset] = missing;
+            }
+        }
+
+        return parts;
+    }
+
     /// <summary>Empty for a damaged batch.</summary>
     private static List<Guid> DigestsOf(ReadOnlySpan<byte> batch)
     {

@@ -34,6 +34,9 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
 
     // The first offset of each producer's transaction that began before the fork.
     private Dictionary<long, long> _begun = [];
+
+    // The batches of which the topic has a part, by offset, with the records that it lacks.
+    private Dictionary<long, HashSet<int>> _parts = [];
     private long _records;
     private long _appended;
 
@@ -73,6 +76,7 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
         })));
 
         _records = copies.TakePresent().Where(copy => _wanted.Remove(copy.Offset)).Sum(static copy => (long)copy.Records);
+        _parts = copies.TakePartlyPresent(_wanted.ContainsKey);
         yield return All.One(ReadOldHome(AppendMissing));
         result(new(range.Partition, _appended, _records - _appended));
     }
@@ -123,8 +127,17 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
         var before = _log.Reader(range.Partition, _begun.Values.Append(range.From).Min(), range.From);
         yield return All.One(ReadAll(before, batches => each(batches.FindAll(IsBegunBeforeFork))));
         var kept = new LogRange(fork.Region, fork.ClusterNameOf(topic.Tenant), range.Partition, range.From, range.To);
-        yield return All.One(ReadAll(new(kept, ReadFromFork) { IsRemote = fork.Region != topic.Home }, each));
+        var reader = new LogReader(kept, ReadFromFork) { IsRemote = fork.Region != topic.Home };
+        yield return All.One(ReadAll(reader, batches => each(batches.ConvertAll(WithinFork))));
     }
+
+    /// <summary>The link joins batches, so a fork can begin within one of them.</summary>
+    private ReadOnlyMemory<byte> WithinFork(ReadOnlyMemory<byte> batch) => HeaderOf(batch) is var header
+        && GapMarkers.IsOfLink(header.ProducerId) && header.BaseOffset < range.From && range.From < header.NextOffset
+            ? ConsecutiveRecords.Rest(batch.Span, range.From) : batch;
+
+    private ReadOnlyMemory<byte> MissingPart(ReadOnlyMemory<byte> batch) =>
+        _parts.TryGetValue(HeaderOf(batch).BaseOffset, out var missing) ? ConsecutiveRecords.Choose(batch.Span, missing) : batch;
 
     private bool IsBegunBeforeFork(ReadOnlyMemory<byte> batch) => HeaderOf(batch) is { IsTransactional: true } header
         && header.BaseOffset >= _begun.GetValueOrDefault(header.ProducerId, long.MaxValue);
@@ -136,7 +149,7 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
     private IEnumerable<RegionCall> AppendMissing(List<ReadOnlyMemory<byte>> batches)
     {
         var wanted = batches.FindAll(IsWanted);
-        var lacking = wanted.FindAll(batch => !_stored.Contains(_wanted[HeaderOf(batch).BaseOffset]));
+        var lacking = wanted.FindAll(batch => !_stored.Contains(_wanted[HeaderOf(batch).BaseOffset])).ConvertAll(MissingPart);
         _records += RecordsIn(wanted);
         if (_isOnKafka)
         {

@@ -109,6 +109,30 @@ public sealed class ConsecutiveRecords : IDisposable
         return rest;
     }
 
+    /// <summary>Some records of a batch, as one without a producer. Throws <see cref="InvalidDataException"/> if it is damaged.</summary>
+    /// <param name="chosen">Their positions in the batch, from 0; at least one.</param>
+    public static byte[] Choose(ReadOnlySpan<byte> batch, IReadOnlySet<int> chosen)
+    {
+        Check(batch);
+        var header = new RecordBatchHeader(batch);
+        var (count, maxTimestamp, compression) = (0, long.MinValue, header.Compression);
+        using var plain = new PooledBuffer(Array.MaxLength);
+        using var packed = new PooledBuffer(Array.MaxLength);
+        using var records = new RecordReader(batch);
+        for (var position = 0; records.MoveNext(); position++)
+        {
+            if (chosen.Contains(position))
+            {
+                maxTimestamp = Math.Max(maxTimestamp, records.Timestamp);
+                Write(records.RawRecord, unchecked(records.Timestamp - header.BaseTimestamp), count++, plain);
+            }
+        }
+
+        ThrowIf(records.IsMalformed, header.BaseOffset);
+        using var run = new ConsecutiveRecords(0, count, Pack(compression, plain, packed), compression, header.BaseTimestamp, maxTimestamp);
+        return run.BatchOf(-1, -1, -1).ToArray();
+    }
+
     /// <summary>The batch as that of a producer. It is valid until the next call, or until the run is disposed.</summary>
     public ReadOnlyMemory<byte> BatchOf(long producerId, short producerEpoch, int sequence)
     {

@@ -79,7 +79,8 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
 
         // The rules of the way back end by themselves, so their regions have to learn of them in time.
         var returns = next.Switches.Except(routing.Routes.Switches).Where(static rule => rule.IsReturn).Select(one => (one.From!, one.To));
-        if (Refusal is null && (WhyUnreachable([.. ways, .. returns]) ?? WhySplit(next, clients) ?? WhyHarmful()) is { } why)
+        if (Refusal is null && (WhyUnreachable([.. ways, .. returns]) ?? WhyNoWayBack(routing.Routes, next, regions)
+            ?? WhySplit(next, clients) ?? WhyHarmful()) is { } why)
         {
             Refusal = FederationReply.Refused(FederationError.Conflict, why);
         }
@@ -87,6 +88,15 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         var skipped = ways.Select(static way => way.From).Distinct().Where(_failures.ContainsKey);
         Command = Refusal is null ? new(tenant, routing.Number, new(next, CommitWaitMs, [.. skipped]) { Uses = Uses() }) : null;
     }
+
+    /// <summary>The clients would stay, and use both regions without a hand-over if theirs is added again.</summary>
+    private string? WhyNoWayBack(ClientRoutes before, ClientRoutes next, List<string> regions) => (
+        from principal in before.Origins.Select(static one => one.Principal).Union(next.Principals())
+        let origin = before.OriginOf(principal)?.Region
+        where wish is ClientWish.Back && !IsForced && origin is not null && !regions.Contains(origin)
+            && !before.Serves(principal, origin) && next.Serves(principal, origin)
+        select $"clients of {tenant} cannot go back to {origin}, which is not one of its regions now. Add the region again first. Or give "
+            + "the clients another bootstrap address, and end the switch with --force").FirstOrDefault();
 
     private List<ClientUse> Uses()
     {

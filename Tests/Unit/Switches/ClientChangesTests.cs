@@ -446,6 +446,17 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void The_way_back_to_a_removed_region_is_refused_unless_it_is_forced()
+    {
+        Ask(ToUs);
+        _ledger.Image = _ledger.Image with { Regions = _ledger.Image.Regions.Remove("eu") };
+        Assert.Contains("cannot go back to eu", Ask(new ClientWish.Back(null, null)).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Equal("us", Serving);
+        Assert.Null(Ask(new ClientWish.Back(null, null), isForced: true).Refusal);
+        Assert.Empty(Routing.Routes.Switches);
+    }
+
+    [Fact]
     public void Records_and_snapshots_keep_the_routes()
     {
         PutOnKafka();

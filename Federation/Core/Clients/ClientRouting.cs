@@ -24,7 +24,6 @@ public sealed record RegionShift(string Region, long Shift)
 {
     /// <summary>The region's own epochs at the last switch that has read them; null for none.</summary>
     [JsonInclude]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal IReadOnlyList<SwitchEpochs>? Topics { get; init; }
 
     internal static RegionShift Merge(RegionShift earlier, RegionShift later) =>

@@ -153,7 +153,6 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         + (body.Tenant is { } tenant ? $" of tenant {tenant}" : "") + (body.Cluster is { } cluster ? $" on cluster {cluster}" : "")
         + (body.From is { } from ? $" has its home in {from} and a mirror in another region" : "");
 
-    /// <summary>Asks the regions with mirrors of some topics what they have now.</summary>
     /// <summary>The guarantees that a move would lack.</summary>
     internal async Task<string[]> DifferencesAsync(MoveBody move, CancellationToken cancel)
     {
@@ -164,6 +163,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         return [.. lacking];
     }
 
+    /// <summary>Asks the regions with mirrors of some topics what they have now.</summary>
     internal async Task<MirrorReports> ReadMirrorsAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)
     {
         MirrorReports reports = null!;

@@ -24,7 +24,7 @@ internal sealed record SwitchEpochs(Guid TopicId, long LastFailover, IReadOnlyLi
         foreach (var topic in topics.Where(topic => ClientEpochs.HasForeignEpochs(topic) && !topic.IsCutDue(region)))
         {
             var epochs = facts.PartitionEpochs?.GetValueOrDefault(topic.ClusterName) ?? [];
-            if (IdOf(topic, region) is { } id && epochs.Any(static epoch => epoch > 0) && epochs.Length <= room && kept.Count < MaxTopics)
+            if (topic.IdIn(region) is { } id && epochs.Any(static epoch => epoch > 0) && epochs.Length <= room && kept.Count < MaxTopics)
             {
                 kept.Add(new(id, topic.LastFailover, epochs));
                 room -= epochs.Length;
@@ -37,7 +37,7 @@ internal sealed record SwitchEpochs(Guid TopicId, long LastFailover, IReadOnlyLi
     /// <summary>The epochs of a topic's partitions at the last switch to a region; none if it has had a failover since.</summary>
     public static IReadOnlyList<int> In(ClientRouting routing, FederatedTopic topic, RegionId region)
     {
-        var wanted = (IdOf(topic, region), topic.LastFailover);
+        var wanted = (topic.IdIn(region), topic.LastFailover);
         return routing.Shifts.FirstOrDefault(shift => shift.Region == region.Name)?.Topics
             ?.FirstOrDefault(one => (one.TopicId, one.LastFailover) == wanted)?.Epochs ?? [];
     }
@@ -45,6 +45,4 @@ internal sealed record SwitchEpochs(Guid TopicId, long LastFailover, IReadOnlyLi
     /// <summary>Leaves out the topics whose consumers may have read records that the region lacks.</summary>
     public static RegionShift AfterLoss(RegionShift shift) =>
         shift with { Topics = shift.Topics?.Where(static topic => topic.LastFailover == 0).ToList() };
-
-    private static Guid? IdOf(FederatedTopic topic, RegionId region) => topic.KafkaReplicaIn(region)?.TopicId ?? topic.HomeId;
 }

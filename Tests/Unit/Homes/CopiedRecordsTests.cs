@@ -39,9 +39,49 @@ public sealed class CopiedRecordsTests
         Assert.Equal([(10L, 1)], records.TakePresent());
     }
 
-    private static byte[] Batch(long offset, long producerId, byte[] values, bool isTransactional = false)
+    /// <summary>The old home and a mirror have kept the same records in other batches, and one of the two forks was appended.</summary>
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void Records_that_Apache_Kafka_has_got_from_another_fork_are_not_appended_again(bool isOfMirror, bool hasAppendTime)
     {
-        var batch = new RecordBatchBuilder { BaseOffset = offset, ProducerId = producerId, IsTransactional = isTransactional };
+        var records = new CopiedRecords { IsHomeRebuilt = true };
+        var (joined, single) = (new byte[][] { [1, 2] }, new byte[][] { [1], [2] });
+        foreach (var values in isOfMirror ? joined : single)
+        {
+            records.AddOfFork(Batch(offset: values[0], isOfMirror ? GapMarkers.RecordsProducerId : Client, values));
+        }
+
+        foreach (var values in isOfMirror ? single : joined)
+        {
+            records.AddOfHome(Batch(offset: 20 + values[0], producerId: -1, values, appendMs: hasAppendTime ? 9_000 : null));
+        }
+
+        Assert.Equal(2, records.TakePresent().Sum(static batch => batch.Records));
+    }
+
+    [Fact]
+    public void Equal_records_of_a_producer_without_an_id_are_two_records()
+    {
+        var records = new CopiedRecords { IsHomeRebuilt = true };
+        records.AddOfFork(Batch(offset: 10, producerId: -1, [1]));
+        records.AddOfHome(Batch(offset: 10, producerId: -1, [1, 2]));
+
+        Assert.Empty(records.TakePresent());
+    }
+
+    private static byte[] Batch(long offset, long producerId, byte[] values, bool isTransactional = false, long? appendMs = null)
+    {
+        var batch = new RecordBatchBuilder
+        {
+            BaseOffset = offset,
+            ProducerId = producerId,
+            IsTransactional = isTransactional,
+            TimestampType = appendMs is null ? TimestampType.CreateTime : TimestampType.LogAppendTime,
+            LogAppendTimeMs = appendMs,
+        };
         Array.ForEach(values, value => batch.Append(1_000, new byte[] { 0 }, new[] { value }));
         return batch.Build();
     }

@@ -115,6 +115,8 @@ internal static class HomeChanges
 
     public static async Task<Outcome> SendAsync(Visit visit, MoveBody body)
     {
+        // The answer depends on the old homes, so ask first. The route takes no bundle.
+        var lacking = body.Bundle is null ? await visit.Api.TryGetAsync(MoveCalls.Differences(body)) : null;
         var (list, _, warnings) = await visit.Api.SendAsync(MoveCalls.Begin(body));
         var done = list.Moves.Count(static move => move.State == "done");
         return new(done == list.Moves.Length ? $"{Show.Count(done, "topic")} {(done == 1 ? "has" : "have")} a new home" : $"Only {done} of {list.Moves.Length} moves are done")
@@ -123,6 +125,7 @@ internal static class HomeChanges
             Notes =
             [
                 .. warnings,
+                .. lacking?.Differences ?? [],
                 .. (list.Staying ?? []).Select(one => $"Topic {one.Topic} of {one.Tenant} stays in its region, because it has no mirror."),
                 .. (list.Unknown ?? []).Select(static unknown => $"Not known: {unknown}"),
             ],

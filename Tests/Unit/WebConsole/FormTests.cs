@@ -96,6 +96,15 @@ public sealed class FormTests
     }
 
     [Theory]
+    [InlineData("failover/start?region=us")]
+    [InlineData("failover/drain?region=us")]
+    public async Task The_guarantees_that_a_move_lacks_are_shown(string address)
+    {
+        _region.Answers["/v1/differences"] = _ => new DifferenceList(_changes is [] ? ["groups may skip input"] : []);
+        Assert.Matches("groups may skip input", await PageAsync(address, "step=run&confirmation=us"));
+    }
+
+    [Theory]
     [InlineData("failover/begin-drill?tenant=acme", "duration=soon&confirmation=acme")]
     [InlineData("clusters/balance?cluster=c", "broker=7")]
     [InlineData("clusters/set-min-insync?cluster=c", "value=")]

@@ -27,8 +27,7 @@ public sealed class UnmarkedTransactionsTests
     [InlineData(8, 8, 0)]
     public void A_mirror_is_checked_when_it_reaches_the_homes_start_also_in_a_planned_move(long end, long next, long expected)
     {
-        var batch = Batch(1, isTransactional: false);
-        RecordBatch.PatchOffsets(batch, next, 0);
+        var batch = At(next, Batch(1, isTransactional: false));
         Assert.Equal(expected, RebuiltBatches.EndOfMarkers(Topic, 0, end, [batch]));
         Assert.Equal(expected, RebuiltBatches.EndOfMarkers(Topic with { Move = new(Eu, Us, MovePhase.Fencing, 0) }, 0, end, [batch]));
     }
@@ -62,7 +61,21 @@ public sealed class UnmarkedTransactionsTests
     [InlineData(6, true, 8)]
     [InlineData(10, true, 10)]
     [InlineData(0, false, 10)]
-    public void A_returned_replica_removes_open_transactions_that_the_home_has_as_plain_records(long plainFrom, bool compares, long kept)
+    public void A_returned_replica_removes_open_transactions_that_the_home_has_as_plain_records(long plainFrom, bool compares, long kept) =>
+        Assert.Equal(kept, EndAfterReturn(compares, offset => Batch(1, isTransactional: offset < plainFrom)));
+
+    /// <summary>The replica has got offset 9 from Apache Kafka, which had no marker to give.</summary>
+    [Theory]
+    [InlineData(7, 9, 8)]
+    [InlineData(7, 10, 10)]
+    [InlineData(6, 9, 10)]
+    public void A_returned_replica_removes_an_open_transaction_whose_marker_it_has_passed(long producerId, long markerAt, long kept)
+    {
+        var marker = new TransactionMarker(IsCommit: false, 0).ToBatch(producerId, 0, 1);
+        Assert.Equal(kept, EndAfterReturn(compares: true, offset => offset == markerAt ? marker : Batch(1, isTransactional: true)));
+    }
+
+    private static long EndAfterReturn(bool compares, Func<long, byte[]> inHome)
     {
         var (ledger, driver, end) = (new OrdersLedger(), new MachineDriver(Eu), 10L);
         ledger.FailOver(Us, [10, 0]);
@@ -74,13 +87,19 @@ public sealed class UnmarkedTransactionsTests
             RegionCall.Compare compare => compare.Cut,
             BundleCall.DescribeRanges =>
                 new DescribeRangesResponse { Open = end > 5 ? [new() { ProducerId = 7, First = end > 9 ? 8 : 5 }] : [] },
-            RegionCall.ReadRecords read => (Batch(1, isTransactional: read.Offset < plainFrom), read.Offset),
+            RegionCall.ReadRecords read => (At(read.Offset, inHome(read.Offset)), read.Offset),
             RegionCall.Execute execute => ledger.Do(execute.Command),
             _ => null,
         });
-        Assert.Equal(kept, end);
         Assert.Null(ledger.Orders.CutOf(Eu));
         Assert.Empty(driver.Calls.OfType<RegionCall.KeepFork>());
+        return end;
+    }
+
+    private static byte[] At(long offset, byte[] batch)
+    {
+        RecordBatch.PatchOffsets(batch, offset, 0);
+        return batch;
     }
 
     private static byte[] Batch(long timestamp, bool isTransactional)

@@ -32,6 +32,10 @@ internal static partial class Disks
     public static HashSet<int> RecordsOf(Machine machine) =>
         [.. FoldersOf(machine).Where(static folder => Partition().IsMatch(Path.GetFileName(folder))).SelectMany(RecordsIn)];
 
+    /// <summary>The same for all brokers of a cluster, with the records that only its bucket has.</summary>
+    public static IEnumerable<int> RecordsOn(this World world, string cluster) =>
+        world.BrokersOf(cluster).SelectMany(RecordsOf).Concat(RecordsIn(world.BucketOf(cluster)));
+
     /// <summary>The folders beside and including those of the partitions.</summary>
     public static string[] FoldersOf(Machine machine) =>
         Path.Combine(machine.BrokerFolder, "logs") is var logs && Directory.Exists(logs) ? Directory.GetDirectories(logs) : [];

@@ -235,8 +235,7 @@ internal sealed class Round(World world)
 
     private IEnumerable<int> Holdings(ClusterPlan cluster) => OnAllReplicas(cluster).Concat(InBucket(cluster));
 
-    private IEnumerable<int> OnAnyBroker(ClusterPlan cluster) =>
-        world.BrokersOf(cluster.Name).SelectMany(Disks.RecordsOf).Concat(InBucket(cluster));
+    private IEnumerable<int> OnAnyBroker(ClusterPlan cluster) => world.RecordsOn(cluster.Name);
 
     private IEnumerable<int> OnAllReplicas(ClusterPlan cluster) => world.BrokersOf(cluster.Name).SelectMany(Disks.RecordsOf)
         .CountBy(static id => id).Where(copies => copies.Value >= cluster.Replicas).Select(static copies => copies.Key);

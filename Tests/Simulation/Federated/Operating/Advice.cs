@@ -251,7 +251,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
     }
 
     private void SaveDirectWrites(string cluster) =>
-        world.History.Saved.UnionWith(world.BrokersOf(cluster).SelectMany(Disks.RecordsOf).Where(id => world.History.Writes[id].IsDirect));
+        world.History.Saved.UnionWith(world.RecordsOn(cluster).Where(id => world.History.Writes[id].IsDirect));
 
     private void SaveKeptRecords()
     {

@@ -159,8 +159,7 @@ internal sealed class Removals(World world, Fed fed)
     public Task<bool> FreeNameAsync(string region)
     {
         var cluster = world.ClusterIn(region).Name;
-        var records = world.BrokersOf(cluster).SelectMany(Disks.RecordsOf);
-        world.History.Saved.UnionWith(records.Where(id => world.History.Writes[id].Topic == Topic));
+        world.History.Saved.UnionWith(world.RecordsOn(cluster).Where(id => world.History.Writes[id].Topic == Topic));
         return DeleteAtBrokerAsync(cluster, [Topic.ClusterName]);
     }
 

@@ -139,7 +139,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>While this request waits, another one can cancel a move, and a failover can choose another home.</summary>
     private void NoteOtherHome(TopicOutcome move)
     {
-        if (TopicOf(move) is not { Move: null or { IsCancelled: true } } topic || topic.Home.Name == move.To)
+        if (TopicOf(move) is not { Move: null or { IsCancelled: true } or { IsFailover: true } } topic || topic.Home.Name == move.To)
         {
             return;
         }

@@ -440,6 +440,18 @@ public sealed class RegionMachineTests
         Assert.Equal("the move of topic orders was cancelled, and its home is still eu", Assert.Single(request.Outcomes).Refusal);
     }
 
+    [Fact]
+    public void A_request_does_not_report_the_restore_of_the_old_home_as_its_move()
+    {
+        var request = new MoveRequest([_ledger.Orders], "us") { AcceptsWait = true };
+        _machine.Start(request.Run(_machine));
+        Run(seconds: 5);
+        _ledger.Do(RepairRules.Restore(_ledger.Orders, "an empty disk"));
+        Run(seconds: 60);
+        Assert.True(_ledger.Orders.Move?.IsRestore);
+        Assert.Equal("the move of topic orders was cancelled, and its home is still eu", Assert.Single(request.Outcomes).Refusal);
+    }
+
     /// <summary>The disk has all records of orders that the new home got, so only the other topic shows its age.</summary>
     [Theory]
     [InlineData(10, Loss.None)]

@@ -25,7 +25,7 @@ internal sealed class CopiedRecords
         batch?.Records.ForEach(record => _inHome[record][(int)batch.Origin]++);
     });
 
-    /// <summary>Who has made a batch. The later ones are more likely to be copies.</summary>
+    /// <summary>Whether a batch has a client's producer id, none, or the link's. <see cref="FirstMatchOf"/> uses this order.</summary>
     private enum Origin
     {
         Producer,

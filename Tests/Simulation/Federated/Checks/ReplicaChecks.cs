@@ -37,6 +37,7 @@ internal sealed class ReplicaChecks(World world)
             {
                 world.Story.Count("records excused: read before their disk was lost", lost.Count);
                 reader.Rewind();
+                await reader.CatchUpAsync();
             }
 
             // Compaction removes records that were read, and a copy on Apache Kafka lacks the aborted ones.

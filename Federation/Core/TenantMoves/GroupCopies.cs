@@ -23,6 +23,7 @@ internal sealed class GroupCopies(MoveRun run)
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     private ImportedOffsets _imported = new([]);
+    private ClusterTopics? _target;
 
     /// <summary>
     /// Whether a higher sum of a group's offsets shows a commit on this cluster. Links import commits for mirrored topics, and brokers themselves advance share groups.
@@ -39,6 +40,9 @@ internal sealed class GroupCopies(MoveRun run)
 
     /// <summary>Takes the source's groups when the gateways hold their commits.</summary>
     public void Hold(IReadOnlyList<GroupSample> source) => _imported = new(source);
+
+    /// <summary>Takes the target's topics when they have all records that the move copies.</summary>
+    public void LimitTo(ClusterTopics target) => _target = target;
 
     /// <summary>
     /// Gives the mirror time for the offsets that other regions have too. It keeps their place among the commits of all regions. An offset
@@ -81,7 +85,7 @@ internal sealed class GroupCopies(MoveRun run)
             var isOutdated = copy is not null && copy.Offsets.Keys.All(at => topics.ContainsKey(at.Topic) || IsShared(copy, at))
                 && (!copy.Offsets.Keys.All(offsets.ContainsKey) || (offsets.Count > 0 && isShare != (copy.Type == GroupType.Share)));
             var missing = offsets.Where(offset => isOutdated || !Has(copy, group!, offset.Key))
-                .ToDictionary(static offset => offset.Key, at => IsMirrored(at.Key) ? at.Value : CommitMarks.Without(at.Value));
+                .ToDictionary(static at => at.Key, at => IsMirrored(at.Key) ? Limited(at.Key, at.Value) : CommitMarks.Without(at.Value));
             RegionCall?[] calls = [isOutdated ? new DeleteGroup(copy!) : null, missing.Count > 0 ? new SetOffsets(name, isShare, missing) : null];
             if (calls.OfType<RegionCall>().ToList() is { Count: > 0 } some)
             {
@@ -140,9 +144,18 @@ internal sealed class GroupCopies(MoveRun run)
     private bool IsMirrored(TopicPartition partition) =>
         run.Machine.Image.Topics.GetValueOrDefault(partition.Topic) is { Mirrors.IsEmpty: false };
 
+    /// <summary>
+    /// A mirror on Apache Kafka ends before its first open transaction. A group that is further would skip the records that are written
+    /// there after a failover (rule N9).
+    /// </summary>
+    private SampledOffset Limited(TopicPartition at, SampledOffset offset) =>
+        run.IsToKafka && run.Move.Topics.GetValueOrDefault(at.Topic) is { IsMirror: true }
+        && _target?.Topics.GetValueOrDefault(at.Topic)?.Logs is { } logs && at.Partition < logs.Length
+        && logs[at.Partition].End is >= 0 and var end && end < offset.Offset ? offset with { Offset = end } : offset;
+
     /// <summary>Only other regions need the time in the metadata of a copied commit.</summary>
     private bool Has(GroupSample? copy, GroupSample group, TopicPartition partition) => IsMirrored(partition)
-        ? IsStored(copy, partition, group.Offsets[partition]) || _imported.Follows(copy, group, partition)
+        ? IsStored(copy, partition, Limited(partition, group.Offsets[partition])) || _imported.Follows(copy, group, partition)
         : IsStored(copy, partition, group.Offsets[partition])
             && (!CommitMarks.Has(copy!.Offsets[partition]) || CommitMarks.Has(group.Offsets[partition]));
 

@@ -1,4 +1,3 @@
-using Federation.Core.Bundles;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.Moves;
@@ -139,6 +138,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
     {
         var (own, groups, topics) = (_last.Groups.Result, work.Groups, work.Topics);
         run.Awaited = $"{run.To} does not have all groups and settings";
+        groups.LimitTo(_target);
         yield return All.One(groups.AwaitMirror(own, latest => own = latest));
 
         // The mirror would replace the offsets and settings again.
@@ -148,7 +148,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
         yield return All.Calls(
         [
             groups.CopyOffsets(own, copies.Result), All.One(groups.CopySettings()), topics.Settle(_target), _producers.Prepare(Ids),
-            All.One(AwaitMirrors(_last.Source)),
+            All.One(new OtherReplicas(run, hasTransactions: Ids.Count > 0).Await(_last.Source)),
         ]);
     }
 
@@ -215,43 +215,6 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
             }
 
             yield return run.Wait(10 * Poll);
-        }
-    }
-
-    /// <summary>Whether a mirror in another region has to have all records of a home before the switch.</summary>
-    private bool IsAwaited(FederatedTopic home, RegionId mirror)
-    {
-        // Apache Kafka gets no markers, so a mirror that has the beginning of a transaction would wait for its end for ever.
-        var needsMarkers = run.IsToKafka && !home.IsOnKafka(mirror);
-
-        // Gateways answer a repeated commit themselves after the switch, without waiting for mirrors.
-        var hasRpo = RpoRules.Applies(home.Configs) && home.CutOf(mirror) is null;
-
-        // The new cluster sends the offsets of a bundle's groups like all others, so they must not be ahead of their transactions.
-        return (Ids.Count > 0 && (needsMarkers || hasRpo)) || run.Machine.Image.CutBundleOf(home) is not null;
-    }
-
-    private IEnumerable<RegionCall> AwaitMirrors(ClusterTopics source)
-    {
-        var homes = run.Machine.Image.TopicsOf(run.Tenant)
-            .Where(topic => topic.Home == run.Machine.Region && source.Topics.ContainsKey(topic.ClusterName));
-        foreach (var mirrored in homes.SelectMany(static topic => topic.Mirrors.Select(region => (Region: region, Topic: topic)))
-            .Where(mirror => IsAwaited(mirror.Topic, mirror.Region))
-            .GroupBy(static mirror => mirror.Region, static mirror => mirror.Topic).ToList())
-        {
-            var byId = mirrored.ToDictionary(static topic => topic.HomeId!.Value, topic => source.Topics[topic.ClusterName]);
-            while (true)
-            {
-                var read = new ReadReplicas(mirrored.Key, [.. byId.Keys]);
-                yield return read;
-                if (read.Result?.FirstOrDefault(replica => byId[replica.TopicId].Logs.Where((log, i) => replica.Ends.ElementAtOrDefault(i) < log.End).Any()) is not { } behind)
-                {
-                    break;
-                }
-
-                run.Awaited = $"the mirror of {byId[behind.TopicId].Name} in {mirrored.Key} does not have the last records";
-                yield return run.Wait(Poll);
-            }
         }
     }
 

@@ -61,7 +61,7 @@ public sealed partial class HomeSettings : IAsyncDisposable
     }
 
     private static bool IsNewlyMirrored(TopicChange change) => change.After is { HomeId: { } id, Mirrors.IsEmpty: false }
-        && (change.Before is not { Mirrors.IsEmpty: false } before || before.HomeId != id);
+        && (change.Before is not { Mirrors.IsEmpty: false } before || (before.HomeId != id && change.After.Defaults is null));
 
     /// <summary>A topic may fail over before the next check, and a new home on Apache Kafka takes some defaults from the ledger.</summary>
     private async Task<TimeSpan> NoteNewTopicsAsync(CancellationToken cancel)

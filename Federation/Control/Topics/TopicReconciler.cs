@@ -170,6 +170,14 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         var needsKind = topic.Failover == FailoverMode.Auto || topic.Configs.Keys.Any(RpoRules.IsSetting);
         var isOnKafka = needsKind && !await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
         var note = new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id) { IsOnKafka = isOnKafka };
+
+        // The ledger refuses defaults until all control nodes are upgraded. HomeSettings adds them then.
+        if (!topic.Mirrors.IsEmpty && _ledger.AllowsLongerLeases)
+        {
+            var read = await _cluster.SettingsWithDefaultsAsync([topic.ClusterName], cancel).ConfigureAwait(false);
+            note = note with { Settings = read.TryGetValue(topic.ClusterName, out var all) ? SettingsRules.Note(topic, all) : null };
+        }
+
         return await TryWriteAsync(note, cancel).ConfigureAwait(false);
     }
 

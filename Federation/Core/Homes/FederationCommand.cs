@@ -59,6 +59,10 @@ public abstract partial record FederationCommand
     {
         /// <summary>Also records that the home is on Apache Kafka, so that gateways guard its writes from the same moment on.</summary>
         public bool IsOnKafka { get; init; }
+
+        /// <summary>Also records the topic's settings and its home's defaults, because it can fail over from the same moment on.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public NoteSettings? Settings { get; init; }
     }
 
     /// <summary>The topic is gone from all clusters; its name is free.</summary>

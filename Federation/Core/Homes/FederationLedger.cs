@@ -309,20 +309,24 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.NotFound, $"tenant {home.Tenant} has no federated topic {home.Name}");
         }
 
-        if (topic.HomeId is null && home.IsOnKafka)
+        if (topic.HomeId is not null)
         {
-            var noted = new FederationRecord.KafkaReplicaNoted(home.Tenant, home.Name, topic.Home.Name, home.TopicId, IsFilling: false);
-            var made = ApacheKafka.KafkaRules.Apply(topic with { HomeId = home.TopicId }, noted);
-            return new(
-                [new FederationRecord.HomeMade(home.Tenant, home.Name, home.TopicId), noted], new(FederationError.None, Topic: made));
+            return topic.HomeId == home.TopicId ? new([], new FederationReply(FederationError.None, Topic: topic))
+                : Refuse(FederationError.Conflict, $"topic {home.Name} was made in {topic.Home} under another id: {topic.HomeId}");
         }
 
-        return topic.HomeId is null
-            ? new(
-                [new FederationRecord.HomeMade(home.Tenant, home.Name, home.TopicId)],
-                new FederationReply(FederationError.None, Topic: topic with { HomeId = home.TopicId }))
-            : topic.HomeId == home.TopicId ? new([], new FederationReply(FederationError.None, Topic: topic))
-            : Refuse(FederationError.Conflict, $"topic {home.Name} was made in {topic.Home} under another id: {topic.HomeId}");
+        List<FederationRecord> records = [new FederationRecord.HomeMade(home.Tenant, home.Name, home.TopicId)];
+        topic = topic with { HomeId = home.TopicId };
+        if (home.IsOnKafka)
+        {
+            var noted = new FederationRecord.KafkaReplicaNoted(home.Tenant, home.Name, topic.Home.Name, home.TopicId, IsFilling: false);
+            topic = ApacheKafka.KafkaRules.Apply(topic, noted);
+            records.Add(noted);
+        }
+
+        var last = home.Settings is { } settings
+            ? SettingsRules.Decide(Image.WithTopic(topic), settings) : new([], new(FederationError.None, Topic: topic));
+        return last with { Records = [.. records, .. last.Records] };
     }
 
     private Decision<FederationRecord, FederationReply> Delete(FederationCommand.DeleteTopic delete) =>

@@ -37,6 +37,10 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
             CreatePartitionsRequest extend => new CreatePartitionsResponse { Results = [Extended(extend.Topics[0])] },
             MetadataRequest => new MetadataResponse { Brokers = _broker.DefaultMetadata().Brokers, Topics = [Known()] },
             MirrorAppendRequest => new MirrorAppendResponse(),
+            DescribeConfigsRequest => new DescribeConfigsResponse
+            {
+                Results = [new() { ResourceName = "demo.t", Configs = [new() { Name = "retention.ms", Value = "-1", ConfigSource = 4 }] }],
+            },
             DescribeHomesRequest homes =>
                 new DescribeHomesResponse { Topics = [new() { TopicId = homes.Topics[0], HomeRegion = _mirroredFrom }] },
             _ => null,
@@ -227,6 +231,16 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         await using var reconciler = new TopicReconciler(new("eu"), ledger, admin, NullLogger.Instance);
         await Wait.UntilAsync(() => ledger.Image.Leaving.IsEmpty);
         Assert.Equal(isDeleted, _broker.RequestsOf(ApiKey.DeleteTopics).Any());
+    }
+
+    [Fact]
+    public async Task The_ledger_has_the_defaults_of_a_new_topic_as_soon_as_that_can_fail_over()
+    {
+        _store.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
+        _store.Execute(new FederationCommand.CreateTopic("demo", "t", 1, "eu", ["us"], new Dictionary<string, string>()));
+        await using var reconciler = new TopicReconciler(new("eu"), _store, _admin, NullLogger.Instance);
+        await Wait.UntilAsync(() => Topic.HomeId is not null);
+        Assert.Equal("-1", Topic.Defaults?["retention.ms"]);
     }
 
     [Fact]

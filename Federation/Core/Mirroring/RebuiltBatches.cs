@@ -54,7 +54,14 @@ public static class RebuiltBatches
     /// <param name="end">The log's end offset.</param>
     /// <param name="firstEpoch">See <see cref="FirstEpochOf"/>.</param>
     /// <param name="epoch">The leader epoch of the log's last batch, before and after.</param>
-    public static bool TryFit(List<ReadOnlyMemory<byte>> batches, ReadOnlySpan<byte> last, long end, bool isCompacted, int firstEpoch, ref int epoch, IBufferWriter<byte> to)
+    public static bool TryFit(
+        List<ReadOnlyMemory<byte>> batches, ReadOnlySpan<byte> last, long end, bool isCompacted, int firstEpoch, ref int epoch,
+        IBufferWriter<byte> to) =>
+        TryFit(batches, last, end, isCompacted, new HomeEpochRule(firstEpoch), ref epoch, to);
+
+    internal static bool TryFit(
+        List<ReadOnlyMemory<byte>> batches, ReadOnlySpan<byte> last, long end, bool isCompacted, HomeEpochRule epochs, ref int epoch,
+        IBufferWriter<byte> to)
     {
         if (!last.IsEmpty)
         {
@@ -75,7 +82,7 @@ public static class RebuiltBatches
                 var rest = header.BaseOffset < end ? ConsecutiveRecords.Rest(batch.Span, end) : batch.Span;
                 var target = to.GetSpan(rest.Length);
                 rest.CopyTo(target);
-                epoch = Math.Max(epoch, firstEpoch == 0 ? header.PartitionLeaderEpoch : firstEpoch + Math.Clamp(header.PartitionLeaderEpoch, 0, EpochsPerHome - 1));
+                epoch = Math.Max(epoch, epochs.InMirror(header.BaseOffset, header.PartitionLeaderEpoch));
                 RecordBatch.PatchOffsets(target, Math.Max(header.BaseOffset, end), epoch);
                 to.Advance(rest.Length);
             }

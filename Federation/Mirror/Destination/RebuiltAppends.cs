@@ -34,7 +34,7 @@ internal sealed class RebuiltAppends
         }
 
         var fitted = new ArrayBufferWriter<byte>(1 + batches.Sum(static batch => batch.Length));
-        if (!RebuiltBatches.TryFit(batches, last, end, topic.IsCompacted(), RebuiltBatches.FirstEpochOf(topic), ref epoch, fitted))
+        if (!RebuiltBatches.TryFit(batches, last, end, topic.IsCompacted(), HomeEpochRule.Of(topic, append.Partition), ref epoch, fitted))
         {
             throw new InvalidDataException($"the mirror has another record at offset {end - 1}");
         }

@@ -14,6 +14,10 @@ internal static class HookWeaver
     public const string Switch = "Switch";
     private const string IsOn = "IsOn";
 
+    /// <summary>The types that get a fixed hash code, so their assemblies are woven also without a hook.</summary>
+    public static List<Type> Connections { get; } =
+        [typeof(FrameClient), Type.GetType("Federation.Gateway.Upstream.UpstreamLink, Federation.Gateway", throwOnError: true)!];
+
     /// <param name="folders">Where the assemblies are that it references.</param>
     public static void Weave(string from, string to, IEnumerable<string> folders)
     {
@@ -35,7 +39,7 @@ internal static class HookWeaver
             FixHashSeeds(module);
         }
 
-        FixIdentityHash(module.GetType(typeof(FrameClient).FullName));
+        Connections.ForEach(type => FixIdentityHash(module.GetType(type.FullName)));
 
         // Precompiled code would not have the hooks.
         (module.Attributes, module.Architecture) = (ModuleAttributes.ILOnly, TargetArchitecture.I386);

@@ -40,7 +40,8 @@ internal static class PrivateRuntime
     {
         var program = Path.Combine(Root, plantsBugs ? "program-with-bugs" : "program");
         var woven = HookAttribute.All.Where(one => plantsBugs || (one.Target.Bug is null && one.Hook.DeclaringType != typeof(BugHooks)))
-            .Select(static one => $"{one.Target.Assembly}.dll").ToHashSet();
+            .Select(static one => $"{one.Target.Assembly}.dll")
+            .Concat(HookWeaver.Connections.Select(static type => type.Module.Name)).ToHashSet();
         var installed = Path.GetFullPath(Path.Combine(Frameworks[0], "..", "..", ".."));
         var runtime = Frameworks.SelectMany(Directory.GetFiles)
             .Concat(Directory.GetFiles(Path.Combine(installed, "host"), "*", SearchOption.AllDirectories))

@@ -44,6 +44,12 @@ internal sealed class ReplicaChecks(World world)
             var kept =
                 reader.Records.Except(log).Where(one => !reader.Topic.IsCompacted && world.History.Writes[one.Id].Transaction is null);
             var skipped = Latest(log.FindAll(one => world.History.Writes[one.Id].WasAudited == true)).Except(reader.Records);
+            if (world.Plan.Has(Feature.ApacheKafka) && skipped.Any())
+            {
+                // An audited record is also in the log as an aborted one if a failover has cut off its marker, and its fork is reconciled.
+                skipped = skipped.Intersect(await world.ReadAsync(reader.Region, reader.Topic.OwnName, isCommitted: true));
+            }
+
             return Difference($"the reader of {reader.Topic} in {reader.Region}", skipped, kept);
         });
     }

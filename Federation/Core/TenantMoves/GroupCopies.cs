@@ -130,13 +130,13 @@ internal sealed class GroupCopies(MoveRun run)
 
     /// <summary>
     /// Outside a bundle's home, its groups have outdated offsets, which only this cluster knows not to send to other regions. The target
-    /// gets the present ones from the link and the commit log.
+    /// gets the present ones from the link and the commit log. A bundle without a cut has no such offsets, and its failover needs these.
     /// </summary>
     private bool IsCopied(GroupSample group, TopicPartition partition)
     {
         var image = run.Machine.Image;
         var runsElsewhere = image.BundleOfId(run.Tenant.Name, QualifiedName.Parse(group.Name).Name) is { } bundle
-            && image.LogOf(bundle).Home != run.Machine.Region;
+            && image.LogOf(bundle) is var log && log.Home != run.Machine.Region && log.HasCut();
         var isAttached = image.Attached(run.Tenant.Name, partition.Topic) is { } grant && image.Serves(grant, run.Machine.Region);
         return (isAttached || run.Move.Topics.ContainsKey(partition.Topic)) && !(runsElsewhere && IsMirrored(partition));
     }

@@ -50,7 +50,10 @@ internal sealed class OtherReplicas(MoveRun run, bool hasTransactions)
 
         // Apache Kafka gets nothing from a mirror's first open transaction on. Without the home, this may be the last copy (rule N7).
         var leavesRecords = run.IsToKafka && Array.Exists(own.Logs, static log => log.Stable < log.End);
-        return leavesRecords && topic.IsIn(run.Machine.Region) ? [topic.Home] : [];
+
+        // The target gets the offsets that a bundle's groups have committed outside transactions only from the home (rule N9).
+        var leavesOffsets = topic.IsCommitLog && topic.HasCut();
+        return (leavesRecords || leavesOffsets) && topic.IsIn(run.Machine.Region) ? [topic.Home] : [];
     }
 
     private bool IsAwaited(FederatedTopic home, RegionId mirror)

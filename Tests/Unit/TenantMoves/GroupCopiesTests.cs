@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
@@ -10,13 +11,15 @@ namespace Tests.Unit.TenantMoves;
 public sealed class GroupCopiesTests
 {
     [Theory]
-    [InlineData("eu", "demo.app-group", true)]
-    [InlineData("us", "demo.app-group", false)]
-    [InlineData("us", "demo.other", true)]
-    public void The_offsets_of_a_bundles_group_are_copied_only_in_its_home(string region, string name, bool isCopied)
+    [InlineData("eu", "demo.app-group", true, true)]
+    [InlineData("us", "demo.app-group", true, false)]
+    [InlineData("us", "demo.app-group", false, true)]
+    [InlineData("us", "demo.other", true, true)]
+    public void The_offsets_of_a_bundle_with_a_cut_are_copied_only_in_its_home(string region, string name, bool hasCut, bool isCopied)
     {
         var (ledger, driver, id) = (new OrdersLedger(), new MachineDriver(new(region)), OrdersLedger.OrdersId);
         ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        ledger.Image = ledger.Image.WithTopic(ledger.Image.LogOf(ledger.Image.BundleOf(ledger.Orders)!) with { IsRebuilt = !hasCut });
         var move = new TenantMove(0, region, "second", ClusterKind.Federation, ClusterKind.Federation, new());
         move = move with { Topics = move.Topics.Add("demo.orders", new("demo.orders", id, id, 1, IsMirror: region != "eu")) };
         ledger.Image = TenantMoveRules.With(ledger.Image, new(new("demo"), new(region)) { Move = move });

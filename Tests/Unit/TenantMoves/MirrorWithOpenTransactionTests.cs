@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
@@ -49,6 +50,20 @@ public sealed class MirrorWithOpenTransactionTests
         _driver.Run(_ledger, seconds: 1, _ => new List<ReplicaState> { new(OrdersLedger.OrdersId, null, 0, [homeEnd]) });
         Assert.Equal(maySwitch, hasEnded);
         Assert.Equal(maySwitch ? "" : "the home of demo.orders in eu does not have the last records", run.Awaited);
+    }
+
+    [Fact]
+    public void The_mirror_of_a_bundle_does_not_switch_while_its_home_is_unreachable()
+    {
+        _ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        var log = _ledger.Image.LogOf(_ledger.Image.BundleOf(_ledger.Orders)!) with { HomeId = Guid.NewGuid() };
+        _ledger.Image = _ledger.Image.WithTopic(log);
+        var run = Begin(ClusterKind.Federation);
+        var source = run.Source();
+        source.Topics.Add(log.ClusterName, new(log.ClusterName, log.HomeId.Value, 1, [new(0, 5, 5, 0)]));
+        _driver.Machine.Start(new OtherReplicas(run, hasTransactions: false).Await(source));
+        _driver.Run(_ledger, seconds: 1, static _ => new RegionFailure("eu is down"));
+        Assert.Equal("eu is down", _driver.Machine.Failure?.Message);
     }
 
     private static ClusterTopics With(ClusterTopics cluster, long stable, long end)

@@ -107,16 +107,26 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             where _before.IsReadIn(topic, reader, topic.Home) && _before.IsReadIn(topic, reader, new(move.To))
             group _before.AsReadBy(topic, reader) by (Reader: reader, topic.Home, move.To) into same
             select AwaitOffsetsOf(same.Key.Reader, same.Key.Home, new(same.Key.To), same);
-        var owners = moved.GroupBy(static move => (move.Topic.Home, move.To)).Select(same => AwaitOffsets([.. same]));
-        yield return new All(owners.Concat(readers));
+        var owners = moved.GroupBy(static move => (move.Topic.Home, move.To))
+            .Select(same => AwaitOffsets(same.Key.Home, [.. same], isRepeated: false));
+        var repeated = Begun().Where(IsRepeated).GroupBy(static move => (move.Topic.LastMove!.From, move.To))
+            .Select(same => AwaitOffsets(same.Key.From, [.. same], isRepeated: true));
+        yield return new All(owners.Concat(repeated).Concat(readers));
     }
 
+    /// <summary>
+    /// Whether an earlier planned move has given the topic this home, and may have ended without the offsets. The former home of a bundle
+    /// with a cut gets no later offsets, so it cannot be compared.
+    /// </summary>
+    private bool IsRepeated(TopicOutcome move) => !IsFailover && move.Topic is { Move: null, LastMove: { IsFailover: false } last } topic
+        && topic.Home.Name == move.To && topic.Mirrors.Contains(last.From) && _before.CutBundleOf(topic) is null;
+
     /// <summary>Producers do not wait for this: the new home accepts writes already.</summary>
-    /// <param name="moves">Between the same two regions.</param>
-    private IEnumerable<RegionCall> AwaitOffsets(List<TopicOutcome> moves)
+    /// <param name="moves">To the same region.</param>
+    private IEnumerable<RegionCall> AwaitOffsets(RegionId from, List<TopicOutcome> moves, bool isRepeated)
     {
         var members = moves.SelectMany(move => _before.LedBy(move.Topic));
-        var comparison = new OffsetComparison(_machine, moves[0].Topic.Home, new(moves[0].To), members);
+        var comparison = new OffsetComparison(_machine, from, new(moves[0].To), members) { IsRepeated = isRepeated };
         yield return All.One(comparison.Run(OffsetsTimeout));
         foreach (var (topic, problem) in comparison.Problems())
         {

@@ -57,6 +57,9 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
     /// <summary>The consumer groups run in neither region, so their offsets have to be equal.</summary>
     public bool IsExact { get; init; }
 
+    /// <summary>The move has ended before. Groups may have continued in the new home since, and the old one may be stopped.</summary>
+    public bool IsRepeated { get; init; }
+
     /// <summary>Why a group may not continue at its last commit, by the topic's name on the clusters.</summary>
     public Dictionary<string, string> Problems() => _missing is null
         ? _topics.Keys.ToDictionary(static name => name, _ => $"its groups' offsets cannot be compared with those in {from}: {_failure}")
@@ -75,6 +78,12 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
             var read = All.Calls([source, target]) with { MayFail = true };
             yield return read;
             _failure ??= read.Failure?.Message;
+            if (read.Failure is not null && IsRepeated)
+            {
+                _missing ??= [];
+                yield break;
+            }
+
             if (read.Failure is null && Compare(Index(source.Result), Index(target.Result)))
             {
                 yield break;
@@ -105,7 +114,7 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
         var followsSource = source.Offset > first.Source.Offset && target.Offset > first.Source.Offset && target.Offset != first.Target;
         var hasOwnOffsets = target.IsShare != source.IsShare
             || (target.HasMembers && (target.Offset != first.Target || (source.HasMembers && target.Offset > source.Offset)));
-        return isEqual || followsSource || hasOwnOffsets;
+        return isEqual || followsSource || hasOwnOffsets || (IsRepeated && target.Offset > source.Offset);
     }
 
     private bool Compare(

@@ -99,6 +99,33 @@ public sealed class PlannedMoveTests
         Assert.All(request.MissingOffsets.Values, static why => Assert.Contains("group billing", why, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(10, 1)]
+    [InlineData(110, 0)]
+    [InlineData(200, 0)]
+    public void A_repeated_move_is_not_complete_while_the_new_home_lacks_the_last_commit(long present, int problems)
+    {
+        _open.Clear();
+        var last = new RegionOffset("billing", new("demo.orders", 0), 110, HasMembers: false, IsShare: false);
+        (_offsets[Eu], _offsets[Us]) = ([last], [last with { Offset = 10 }]);
+        Move(seconds: 1);
+        _ledger.Report([5, 5], Us, Us);
+        Run(seconds: 20);
+        _offsets[Us] = [last with { Offset = present }];
+        Assert.Equal(problems, Move(seconds: 20).MissingOffsets.Count);
+    }
+
+    [Fact]
+    public void A_repeated_move_needs_no_answer_from_the_old_home()
+    {
+        var driver = new MachineDriver(Us);
+        var comparison = new OffsetComparison(driver.Machine, Eu, Us, [_ledger.Orders]) { IsRepeated = true };
+        driver.Machine.Start(comparison.Run(TimeSpan.FromSeconds(18)));
+        driver.Run(_ledger, seconds: 0, static _ => new RegionFailure("eu is stopped"));
+        Assert.True(driver.Machine.IsIdle);
+        Assert.Empty(comparison.Problems());
+    }
+
     [Fact]
     public void A_move_waits_for_a_group_with_members_in_both_regions_because_they_may_have_crashed()
     {

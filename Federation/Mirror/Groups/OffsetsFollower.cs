@@ -167,16 +167,19 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 await AskClusterAsync(() => destination.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }
 
-            // A save would hide the loss. Apache Kafka lets the progress expire, and promises nothing about lost disks.
+            // A save would hide the loss.
             var saves = message.Positions.Count > 0 && now >= _nextSave;
-            if (_destination?.Kind != ClusterKind.ApacheKafka && (now >= _nextDiskCheck || (saves && progress.HasUnsaved)))
+            if (now >= _nextDiskCheck || (saves && progress.HasUnsaved))
             {
-                HashSet<string>? deleted = null;
-                await AskClusterAsync(async () => deleted = await _saved.TakeDeletedAsync().ConfigureAwait(false)).ConfigureAwait(false);
+                var (deleted, isKafka) = ((HashSet<string>?)null, _destination?.Kind == ClusterKind.ApacheKafka);
+                await AskClusterAsync(async () => deleted = await _saved.TakeDeletedAsync(expires: isKafka).ConfigureAwait(false))
+                    .ConfigureAwait(false);
                 _nextDiskCheck = now + DiskCheckInterval;
                 if (deleted is null)
                 {
-                    _progress = null;
+                    // The destination remembers the commits that the cluster had.
+                    (_progress, _destination) = (null, null);
+                    await destination.DisposeAsync().ConfigureAwait(false);
                     _options.Logger.LogInformation("the cluster has lost committed offsets of {Region}; they are copied again", _source);
                     return;
                 }

@@ -66,21 +66,23 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
     /// Returns, once, the saved topics that were deleted here with their offsets, such as a diverged mirror. Returns null if the cluster
     /// has lost what was saved last, and so the offsets that were imported before it.
     /// </summary>
-    public async Task<HashSet<string>?> TakeDeletedAsync()
+    /// <param name="expires">Apache Kafka lets what was saved expire, so only an earlier position shows a loss there.</param>
+    public async Task<HashSet<string>?> TakeDeletedAsync(bool expires = false)
     {
-        if (_mark is null && _topics.Count == 0)
+        if (_mark is null && (_topics.Count == 0 || expires))
         {
             return [];
         }
 
         var saved = await FetchAsync(new() { GroupId = _group, Topics = null }).ConfigureAwait(false);
         var positions = saved.Topics.Find(static topic => topic.Name == LogName)?.Partitions;
-        if ((positions?.Find(one => one.PartitionIndex == _mark?.Partition)?.CommittedOffset ?? -1) < _mark?.Offset)
+        var found = positions?.Find(one => one.PartitionIndex == _mark?.Partition)?.CommittedOffset ?? -1;
+        if (found < _mark?.Offset && (found >= 0 || !expires))
         {
             return null;
         }
 
-        HashSet<string> deleted = [.. _topics.Except(saved.Topics.Select(static topic => topic.Name))];
+        HashSet<string> deleted = expires ? [] : [.. _topics.Except(saved.Topics.Select(static topic => topic.Name))];
         _topics.ExceptWith(deleted);
         return deleted;
     }

@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
@@ -54,9 +55,17 @@ internal readonly record struct LogProbe(long From, BatchDigest? Batch, RecordDi
             return Record == other.Record;
         }
 
-        var only = Record is null ? other : this;
-        return isCompacted || only.Record is null || only.IsInTransaction ? null : false;
+        var (only, without) = Record is null ? (other, this) : (this, other);
+        var mayBeCompacted = isCompacted && !without.HasOwnMarker();
+        return mayBeCompacted || only.Record is null || only.IsInTransaction ? null : false;
     }
+
+    /// <summary>
+    /// Whether the offset has never had a record, because it has a transaction's marker, or the one with which a new home fences links.
+    /// Only markers have a producer and no sequence. Those with which a link fills gaps may replace compacted records.
+    /// </summary>
+    private bool HasOwnMarker() => Batch is { Origin: (_, >= 0 and var producerId, -1) } batch && batch.BaseOffset == From
+        && (producerId == GapMarkers.RecordsProducerId || !GapMarkers.IsOfLink(producerId));
 
     private static RecordDigest? Find(ReadOnlySpan<byte> batch, long offset)
     {

@@ -50,6 +50,41 @@ public sealed class LastCopyTests
         }
     }
 
+    /// <summary>The disk also has a copy of the ledger. Only one of the topics has later records than the disk.</summary>
+    [Fact]
+    public async Task An_old_disk_brings_no_old_retention_back()
+    {
+        await using var federation = new TestFederation(RegionPlan.Single("eu"), RegionPlan.Single("us")) { HasTls = false };
+        var home = federation["us"][1];
+        home.Settings["broker.properties.log.retention.check.interval.ms"] = 200;
+        await federation.StartAsync();
+        var tenant = await federation.NewTenantAsync();
+        string[] topics = ["idle", "busy"];
+        Task EachAsync(Func<string, string> line) => Task.WhenAll(topics.Select(topic => FedAsync(federation, line(topic))));
+
+        await EachAsync(topic => $"topic create {topic} --tenant {tenant.Name} --home us --mirror eu -p 1 --config {Retention}=60d");
+        await WriteAsync(tenant.Client("us"), "idle", 20, ageDays: 30);
+        await home.StopAsync();
+        var disk = home.SaveDisk();
+        await home.StartAsync();
+        await EachAsync(topic => $"topic alter {topic} --tenant {tenant.Name} --config {Retention}=-1");
+        await WriteAsync(tenant.Client("us"), "busy", 20, ageDays: 90);
+        await UntilEndAsync(federation["eu"].Brokers, $"{tenant.Name}.busy", 20);
+        await home.KillAsync();
+        home.RestoreDisk(disk);
+        await home.StartAsync();
+
+        // Writes wait for the restore.
+        await Task.WhenAll(topics.Select(topic => WriteAsync(tenant.Client("us"), topic, 1)));
+        using var admin = Admin(federation["us"].Brokers);
+        foreach (var topic in topics)
+        {
+            ConfigResource resource = new() { Type = ResourceType.Topic, Name = $"{tenant.Name}.{topic}" };
+            Assert.Equal("-1", (await admin.DescribeConfigsAsync([resource]))[0].Entries[Retention].Value);
+            Assert.Equal(21, Count(tenant.Client("us"), topic));
+        }
+    }
+
     [Fact(Explicit = true)]
     public async Task A_mirror_on_Apache_Kafka_keeps_the_history_and_one_that_has_lost_it_does_not_become_the_home()
     {

@@ -24,7 +24,7 @@ public sealed partial class ClusterLedger
         public static Refusal BadConfig(string message) => new(ErrorCode.InvalidConfig, message);
     }
 
-    private Decision<ClusterRecord, ClusterReply> AlterConfigs(ClusterCommand.AlterConfigs command)
+    private Decision<ClusterRecord, ClusterReply> AlterConfigs(ClusterCommand.AlterConfigs command, Now now)
     {
         var seen = new HashSet<(sbyte, string)>();
         var repeated = command.Resources.Select(r => (r.ResourceType, r.ResourceName)).Where(r => !seen.Add(r)).ToHashSet();
@@ -35,7 +35,7 @@ public sealed partial class ClusterLedger
             var own = new List<ClusterRecord>();
             var refusal = repeated.Contains((resource.ResourceType, resource.ResourceName))
                 ? Refusal.BadRequest("Each resource must appear at most once.")
-                : WhyRefused(resource, own);
+                : WhyRefused(resource, own, now);
             if (refusal is null)
             {
                 records.AddRange(own);
@@ -47,7 +47,7 @@ public sealed partial class ClusterLedger
         return new(command.ValidateOnly ? [] : records, new ClusterReply.Configs(results));
     }
 
-    private Refusal? WhyRefused(ConfigChanges changes, List<ClusterRecord> records)
+    private Refusal? WhyRefused(ConfigChanges changes, List<ClusterRecord> records, Now now)
     {
         var names = new HashSet<string>(StringComparer.Ordinal);
         foreach (var change in changes.Changes)
@@ -65,7 +65,7 @@ public sealed partial class ClusterLedger
 
         return (ConfigResourceType)changes.ResourceType switch
         {
-            ConfigResourceType.Topic => ChangeTopic(changes, records),
+            ConfigResourceType.Topic => ChangeTopic(changes, records, now),
             ConfigResourceType.Broker => ChangeBroker(changes, records),
             ConfigResourceType.BrokerLogger when changes.Replaces => Refusal.BadRequest("The levels of loggers cannot be replaced as a whole."),
             ConfigResourceType.BrokerLogger => Refusal.BadConfig("This broker has no logger whose level can be changed while it runs."),
@@ -75,7 +75,7 @@ public sealed partial class ClusterLedger
         };
     }
 
-    private Refusal? ChangeTopic(ConfigChanges changes, List<ClusterRecord> records)
+    private Refusal? ChangeTopic(ConfigChanges changes, List<ClusterRecord> records, Now now)
     {
         var name = changes.ResourceName;
         if (name.Length == 0)
@@ -108,6 +108,7 @@ public sealed partial class ClusterLedger
             refusal = new Refusal(ErrorCode.PolicyViolation, $"Topic {topic.Name} belongs to the broker and has to keep cleanup.policy=compact.");
         }
 
+        after = topic.WithChangeTime(after, now.WallMs);
         return refusal ?? Record(new ConfigResource(ConfigResourceType.Topic, name), topic.Configs, after, records);
     }
 

@@ -27,6 +27,9 @@ public sealed record TopicImage(
     internal const string FailoverConfig = "federation.failover";
     internal const string AbortsConfig = "federation.failover.aborts";
 
+    // Hidden too. A mirror loses it when it gets its home's settings.
+    internal const string ChangedConfig = "federation.settings.changed.ms";
+
     /// <summary>A topic whose partitions are all on one broker.</summary>
     public TopicImage(
         Guid id,
@@ -90,6 +93,15 @@ public sealed record TopicImage(
         configs.SetItems(Configs.Where(config =>
             config.Key is LeaseConfig or FailoverConfig or AbortsConfig or Tiering.RemoteGenerations.Config
             || (HomeDefaults.IsDefault(config.Key) && !configs.Keys.Any(HomeDefaults.IsDefault))));
+
+    /// <summary>When a client last changed the settings; 0 if none has. It rises with each change, also if the clock goes back.</summary>
+    internal long SettingsChangedMs =>
+        long.TryParse(Configs.GetValueOrDefault(ChangedConfig), NumberStyles.None, CultureInfo.InvariantCulture, out var ms) ? ms : 0;
+
+    /// <summary>Adds the time of the change to a client's new settings, if they differ from the present ones.</summary>
+    internal ImmutableSortedDictionary<string, string> WithChangeTime(ImmutableSortedDictionary<string, string> configs, long wallMs) =>
+        configs.Remove(ChangedConfig).SequenceEqual(Configs.Remove(ChangedConfig)) ? Configs
+            : configs.SetItem(ChangedConfig, Math.Max(SettingsChangedMs + 1, wallMs).ToString(CultureInfo.InvariantCulture));
 
     public int PartitionCount => Partitions.Length;
 

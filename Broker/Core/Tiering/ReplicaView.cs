@@ -27,6 +27,9 @@ public sealed record ReplicaView
     /// <summary>Whether this replica has that leadership.</summary>
     public required bool IsLeader { get; init; }
 
+    /// <summary>The settings may be from an old disk, so retention must not raise the log start yet.</summary>
+    internal bool IsUnchecked { get; init; }
+
     /// <summary>The log start offset.</summary>
     public required long Start { get; init; }
 

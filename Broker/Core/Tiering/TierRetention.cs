@@ -32,7 +32,8 @@ public static class TierRetention
         int LocalBytes(LocalSegment segment) => segment.EndOffset <= manifest.EndOffset ? 0 : segment.BaseOffset < manifest.EndOffset ? 1 : segment.SizeBytes;
 
         var logBytes = manifest.Segments.Sum(static segment => (long)RemoteBytes(segment)) + log.Segments.Sum(segment => (long)LocalBytes(segment));
-        var rule = new RetentionRule(log.Settings, onlyBelowStart: !log.Owner.IsHome, log.HighWatermark, log.Start, logBytes, log.ExpiryMs);
+        var onlyBelowStart = !log.Owner.IsHome || log.IsUnchecked;
+        var rule = new RetentionRule(log.Settings, onlyBelowStart, log.HighWatermark, log.Start, logBytes, log.ExpiryMs);
         var start = log.Start;
         foreach (var segment in manifest.Segments)
         {

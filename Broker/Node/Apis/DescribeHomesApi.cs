@@ -21,6 +21,7 @@ internal sealed class DescribeHomesApi(MetadataStore metadata, PartitionTable pa
                 LogEndOffsets = [.. Enumerable.Range(0, topic.PartitionCount).Select(i => EndOf(partitions.Find(topic.Id, i)))],
                 LogStartOffsets = [.. Enumerable.Range(0, topic.PartitionCount).Select(i => StartOf(partitions.Find(topic.Id, i)))],
                 HasContinued = Enumerable.Range(0, topic.PartitionCount).Any(i => partitions.Find(topic.Id, i)?.Home.HasContinued == true),
+                SettingsChangedMs = topic.SettingsChangedMs,
             }),
         ],
     };

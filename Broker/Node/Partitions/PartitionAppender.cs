@@ -139,7 +139,7 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
 
     private bool IsReady() => IsWritable && Partition.Home.TryEndForgotten();
 
-    private bool IsReadyToHandOver() => Services.Options.HoldsWrites?.Invoke(Topic.Id) != true && Partition.Home.TryEndForgotten();
+    private bool IsReadyToHandOver() => !Partition.Home.IsUnchecked && Partition.Home.TryEndForgotten();
 
     private AppendOutcome Store(
         Span<byte> batch, LogSettings settings, long nowMs, Sender sender, ICommitWaiter? waiter, int tag, bool acksAll, int leaderEpoch = -1,

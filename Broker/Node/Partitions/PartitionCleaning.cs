@@ -69,7 +69,8 @@ internal sealed class PartitionCleaning(Partition partition) : PartitionPart(par
 
     private (CleaningPlan Plan, SegmentedLog Log, Segment[] Segments)? Prepare(long limit, CleaningBug bug)
     {
-        if (Log.Current is not { HasFolder: true } log || !Log.IsUsable || Topic.Settings is not { IsCompacted: true } settings)
+        if (Log.Current is not { HasFolder: true } log || !Log.IsUsable || Topic.Settings is not { IsCompacted: true } settings
+            || Partition.Home.IsUnchecked)
         {
             return null;
         }

@@ -22,8 +22,11 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
     public bool HasContinued => ContinuedInEpoch >= Math.Max(1, FailoverEpoch(Topic.Image));
 
     /// <summary>Whether the broker has yet to learn since its start that no mirror has further records.</summary>
-    public bool MayLackRecords => Services.Options.HoldsWrites?.Invoke(Topic.Id) == true
-        || (Topic.Settings.Rpo?.Max == TimeSpan.Zero && Services.Options.IsUncompared?.Invoke(Topic.Id) == true);
+    public bool MayLackRecords =>
+        IsUnchecked || (Topic.Settings.Rpo?.Max == TimeSpan.Zero && Services.Options.IsUncompared?.Invoke(Topic.Id) == true);
+
+    /// <summary>Whether the broker has just started, maybe with an old disk and outdated settings. Retention and compaction wait.</summary>
+    public bool IsUnchecked => Services.Options.HoldsWrites?.Invoke(Topic.Id) == true;
 
     /// <summary>
     /// Whether a marker from this cluster is appended. A home that hands the topic over takes only those that end a transaction, so its log grows no more once none is open.

@@ -157,7 +157,8 @@ internal sealed class PartitionRetention(Partition partition) : PartitionPart(pa
     private int CountDeletable(SegmentedLog log, LogSettings settings, long expiryMs)
     {
         var segments = log.Segments;
-        var rule = new RetentionRule(settings, onlyBelowStart: Topic.Mirror is not null || settings.Remote is not null, Commits.End.Offset, Log.StartOffset, log.SizeBytes, expiryMs);
+        var onlyBelowStart = Topic.Mirror is not null || settings.Remote is not null || Partition.Home.IsUnchecked;
+        var rule = new RetentionRule(settings, onlyBelowStart, Commits.End.Offset, Log.StartOffset, log.SizeBytes, expiryMs);
         var count = 0;
         while (count < segments.Length && segments[count] is var segment && rule.Deletes(
             segment.NextOffset, segment.SizeBytes, isActive: count == segments.Length - 1, (segment, settings), static of => NewestMs(of.segment, of.settings)))

@@ -326,6 +326,7 @@ internal sealed class PartitionTier
                 Topic = new(image.Name, image.PartitionCount, image.Configs),
                 Owner = Owner(),
                 IsLeader = Partition.IsLeader,
+                IsUnchecked = Partition.Home.IsUnchecked,
                 Start = Partition.Log.StartOffset,
                 HighWatermark = Partition.Commits.End.Offset,
                 Segments = [.. segments.Select(static segment => new LocalSegment(segment.BaseOffset, segment.NextOffset, segment.SizeBytes, segment.CreatedMs))],

@@ -27,10 +27,11 @@ public sealed partial class HomeSettings : IAsyncDisposable
     private readonly RegionId _region;
     private readonly IControlLedger _ledger;
     private readonly ClusterAdmin _cluster;
+    private readonly SettingsNotes _notes;
     private readonly TimeSpan _pause;
     private readonly ILogger _logger;
     private readonly BackgroundLoop _loop;
-    private readonly BackgroundLoop _newTopics;
+    private readonly BackgroundLoop _changedTopics;
     private FederationImage _seen;
 
     // The topics that had another home at the last complete check.
@@ -43,34 +44,40 @@ public sealed partial class HomeSettings : IAsyncDisposable
         _region = region;
         _ledger = ledger;
         _cluster = cluster;
+        _notes = new(region, ledger, cluster);
         _logger = logger;
         _pause = pause ?? ShortestPause;
         _loop = new("comparing the settings of the region's topics with the ledger", _pause, cluster.Clock, logger);
         _loop.Start(RunAsync);
         _seen = ledger.Image;
-        _newTopics = new("reading the settings of newly mirrored topics", _pause, cluster.Clock, logger);
-        ledger.Changed += _newTopics.Wake;
-        _newTopics.Start(NoteNewTopicsAsync);
+        _changedTopics = new("reading the settings of new and changed mirrored topics", _pause, cluster.Clock, logger);
+        ledger.Changed += _changedTopics.Wake;
+        _changedTopics.Start(NoteChangedTopicsAsync);
     }
 
     public async ValueTask DisposeAsync()
     {
-        _ledger.Changed -= _newTopics.Wake;
-        await _newTopics.DisposeAsync().ConfigureAwait(false);
+        _ledger.Changed -= _changedTopics.Wake;
+        await _changedTopics.DisposeAsync().ConfigureAwait(false);
         await _loop.DisposeAsync().ConfigureAwait(false);
     }
 
     private static bool IsNewlyMirrored(TopicChange change) => change.After is { HomeId: { } id, Mirrors.IsEmpty: false }
         && (change.Before is not { Mirrors.IsEmpty: false } before || (before.HomeId != id && change.After.Defaults is null));
 
-    /// <summary>A topic may fail over before the next check, and a new home on Apache Kafka takes some defaults from the ledger.</summary>
-    private async Task<TimeSpan> NoteNewTopicsAsync(CancellationToken cancel)
+    /// <summary>A command has reported the settings that it has changed, and does not know their version.</summary>
+    private static bool LacksVersion(TopicChange change) => change is { Before: { } before, After: { Mirrors.IsEmpty: false } after }
+        && after.HomeId is not null && before.SettingsVersion == after.SettingsVersion && !before.Configs.SequenceEqual(after.Configs);
+
+    /// <summary>The home may be lost before the next check. Its restore, and a new home on Kafka, use the ledger's settings.</summary>
+    private async Task<TimeSpan> NoteChangedTopicsAsync(CancellationToken cancel)
     {
         (var before, _seen) = (_seen, _ledger.Image);
-        var added = _seen.TopicsChangedSince(before).Where(IsNewlyMirrored).Select(static change => change.After!);
+        var changed = _seen.TopicsChangedSince(before)
+            .Where(change => IsNewlyMirrored(change) || (LacksVersion(change) && _ledger.AllowsLongerLeases));
         try
         {
-            foreach (var topics in added.Where(topic => topic.Home == _region).Chunk(NotesAtOnce))
+            foreach (var topics in changed.Select(static change => change.After!).Where(topic => topic.Home == _region).Chunk(NotesAtOnce))
             {
                 await NoteDefaultsAsync(topics, cancel).ConfigureAwait(false);
             }
@@ -106,17 +113,11 @@ public sealed partial class HomeSettings : IAsyncDisposable
         foreach (var topics in isHere[true].Chunk(ClusterAdmin.TopicsPerRead))
         {
             var started = _cluster.Clock.Monotonic;
-            var settings = await _cluster.SettingsWithDefaultsAsync([.. topics.Select(static t => t.ClusterName)], cancel)
-                .ConfigureAwait(false);
+            var notes = await _notes.ReadAsync(topics, areNews: false, cancel).ConfigureAwait(false);
             took += _cluster.Clock.Monotonic - started;
-            foreach (var topic in topics)
+            foreach (var (topic, note) in notes)
             {
-                if (!settings.TryGetValue(topic.ClusterName, out var all))
-                {
-                    continue;
-                }
-
-                var present = KafkaRpo.Complete(HomeDefaults.Without(all), topic, _region);
+                var present = KafkaRpo.Complete(note.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal), topic, _region);
                 if (topic.Move is null && KafkaSettings.AreOfForgottenMirror(topic, present))
                 {
                     await PromoteAsync(topic, cancel).ConfigureAwait(false);
@@ -124,14 +125,14 @@ public sealed partial class HomeSettings : IAsyncDisposable
                 }
 
                 var canBeRestored = !topic.Mirrors.IsEmpty || TieredTopics.MayHaveRemoteRecords(topic) || topic.Defaults is not null;
-                if (canBeRestored && SettingsRules.IsNews(topic, SettingsRules.Note(topic, all)))
+                if (canBeRestored && SettingsRules.IsNews(topic, note))
                 {
                     withDefaults.Add(topic);
                 }
 
                 if (!present.SequenceEqual(topic.Configs))
                 {
-                    await _ledger.ExecuteAsync(new FederationCommand.NoteSettings(topic.Tenant.Name, topic.Name, _region.Name, present), cancel).ConfigureAwait(false);
+                    await _ledger.ExecuteAsync(note with { Configs = present, Defaults = null }, cancel).ConfigureAwait(false);
 
                     // If the mirror lacked a change when it became the home, nothing else remembers the former values.
                     var isKept = !topic.Configs.Except(present).Any()
@@ -168,11 +169,8 @@ public sealed partial class HomeSettings : IAsyncDisposable
     /// <summary>Reads the settings again, because the first notes of many topics take long.</summary>
     private async Task NoteDefaultsAsync(FederatedTopic[] topics, CancellationToken cancel)
     {
-        var names = Array.ConvertAll(topics, static topic => topic.ClusterName);
-        var read = await _cluster.SettingsWithDefaultsAsync(names, cancel).ConfigureAwait(false);
-        await Task.WhenAll(topics.Where(topic => read.ContainsKey(topic.ClusterName))
-            .Select(topic => _ledger.ExecuteAsync(SettingsRules.Note(topic, read[topic.ClusterName]), cancel).AsTask()))
-            .ConfigureAwait(false);
+        var notes = await _notes.ReadAsync(topics, areNews: true, cancel).ConfigureAwait(false);
+        await Task.WhenAll(notes.Select(read => _ledger.ExecuteAsync(read.Command, cancel).AsTask())).ConfigureAwait(false);
     }
 
     private static string Text(ImmutableSortedDictionary<string, string> settings) => string.Join(' ', settings.Select(static setting => $"{setting.Key}={setting.Value}"));

@@ -1,4 +1,5 @@
 using Federation.Core.Clusters;
+using Federation.Core.ClusterCalls;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
@@ -64,11 +65,14 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         var ends = replicas.ToDictionary(static one => one.Kafka, static one => one.Kafka.Leaders.Select(static _ => -1L).ToArray());
         var starts = replicas.Where(static one => one.Topic.IsHandingOver)
             .ToDictionary(static one => one.Kafka, one => ends[one.Kafka].ToArray());
-        yield return All.Calls([ReadInto(ends, LogPlace.Committed), ReadInto(starts, LogPlace.Start)]);
+        long? metadataEnd = null;
+        var hasVersions = topics.Exists(topic => topic.Home == region && topic.SettingsVersion?.FencingEpoch == topic.FencingEpoch);
+        RegionCall[] versions = hasVersions ? [MetadataLog.Read((_, end) => metadataEnd = end)] : [];
+        yield return All.Calls([ReadInto(ends, LogPlace.Committed), ReadInto(starts, LogPlace.Start), .. versions]);
         Result = replicas.ConvertAll(one =>
             new ReplicaState(one.Topic.HomeId!.Value, SourceOf(one.Topic), one.Topic.FencingEpoch, ends[one.Kafka])
             {
-                Starts = starts.GetValueOrDefault(one.Kafka, []),
+                Starts = starts.GetValueOrDefault(one.Kafka, []), SettingsNumber = metadataEnd,
             });
 
         static RegionCall ReadInto(Dictionary<KafkaTopic, long[]> logs, LogPlace place) => KafkaTopic.ReadOffsets(
@@ -126,7 +130,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
 
         if (task.Step == HomeStep.Promoted && topic.IsPromoting)
         {
-            yield return All.One(KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: true));
+            yield return All.One(KafkaSettings.Promote(kafka, topic, acceptsWrites: true));
 
             // A late batch of the lost home would follow newer records. But producers must not wait for a cluster that refuses markers.
             var fences = Enumerable.Range(0, topic.Move!.IsFailover ? ends.Length : 0).Select(i => new[] { All.One(new KafkaLog(machine, kafka, i).FenceLinks()) with { MayFail = true } });
@@ -200,7 +204,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
             append.IsCommitted || new RecordBatchHeader(batch.Span) is { IsTransactional: false } or { IsControl: true }).ToList();
         var log = new KafkaLog(machine, kafka, append.Partition) { Bug = topic!.KafkaBug };
         var isCompacted = topic.IsCompacted();
-        yield return All.One(KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: false));
+        yield return All.One(KafkaSettings.Promote(kafka, topic, acceptsWrites: false));
         var attempt = All.One(log.Append(new(plain, append.CompleteFrom, append.LogStart) { IsCompacted = isCompacted, IsHidden = !isCompacted })) with { MayFail = true };
         yield return attempt;
         var ends = log.Error is ErrorCode.CorruptMessage or ErrorCode.PolicyViolation || (log.Error == ErrorCode.None && plain.Count < batches.Count);

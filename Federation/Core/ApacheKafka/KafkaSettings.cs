@@ -57,7 +57,20 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     /// <summary>Takes back what <see cref="OfMirror"/> has replaced, for a mirror that leaves Apache Kafka.</summary>
     internal static ImmutableSortedDictionary<string, string> Restore(
         ImmutableSortedDictionary<string, string> mirror, ImmutableSortedDictionary<string, string> home) =>
-        mirror.RemoveRange(ForMirrors.Keys).SetItems(HomeDefaults.Effective(home).Where(static one => IsReplacedInMirrors(one.Key)));
+        mirror.RemoveRange(ForMirrors.Keys).SetItems(ReplacedIn(home));
+
+    /// <summary>The procedure that does this for a copy that begins to accept writes on Apache Kafka. Its other settings stay.</summary>
+    internal static IEnumerable<RegionCall> Restore(KafkaTopic kafka, ImmutableSortedDictionary<string, string> home)
+    {
+        var reader = new KafkaSettings(kafka, home);
+        var describe = reader.Describe(null);
+        yield return describe;
+        yield return All.One(new KafkaSettings(kafka, Restore(reader.OwnIn(describe), home)).Apply());
+    }
+
+    /// <summary>Those of a home's settings that <see cref="OfMirror"/> replaces.</summary>
+    internal static ImmutableSortedDictionary<string, string> ReplacedIn(ImmutableSortedDictionary<string, string> home) =>
+        HomeDefaults.Effective(home).Where(static one => IsReplacedInMirrors(one.Key)).ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     /// <summary>Whether a mirror has another value for this setting than its home.</summary>
     internal static bool IsReplacedInMirrors(string name) => ForMirrors.ContainsKey(name);
@@ -82,7 +95,7 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
         var kafka = new KafkaTopic(topic.ClusterName);
         yield return kafka.Find();
         var isCurrent = ReferenceEquals(ledger().Topics.GetValueOrDefault(kafka.Name), topic) && kafka.Id == topic.IdIn(topic.Home);
-        yield return All.One(isCurrent ? Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: true) : []);
+        yield return All.One(isCurrent ? Promote(kafka, topic, acceptsWrites: true) : []);
     }
 
     /// <summary>
@@ -90,14 +103,17 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     /// are newer than the ledger's. A home keeps them as its own settings only where the cluster has other ones.
     /// </summary>
     /// <param name="acceptsWrites">False while the topic still copies records from other mirrors.</param>
-    internal static IEnumerable<RegionCall> Promote(KafkaTopic kafka, ImmutableSortedDictionary<string, string> known, bool acceptsWrites)
+    internal static IEnumerable<RegionCall> Promote(KafkaTopic kafka, FederatedTopic home, bool acceptsWrites)
     {
+        var known = MirroredConfigs.Of(home);
         var (own, reader) = (HomeDefaults.Without(known), new KafkaSettings(kafka, known));
         var describe = reader.Describe(null);
         yield return describe;
-        var present = reader.SettingsIn(describe).Where(static one => Own(one) is not null)
-            .ToDictionary(static one => one.Name, static one => one.Value!);
-        var isOpened = present.GetValueOrDefault(Mark) != MarkValue;
+        var present = reader.OwnIn(describe);
+
+        // A home's old disk has its own former settings, and none from the link.
+        var isRestored = home is { Move.IsRestore: true, SettingsVersion: not null, Defaults: not null };
+        var isOpened = present.GetValueOrDefault(Mark) != MarkValue && !isRestored;
         var linked = present.Where(one => isOpened && HomeDefaults.Standard.ContainsKey(one.Key) && !IsReplacedInMirrors(one.Key));
         var defaults = HomeDefaults.In(known).SetItems(linked).RemoveRange(own.Keys);
         if (acceptsWrites && !defaults.IsEmpty)
@@ -166,6 +182,10 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     private List<DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult> SettingsIn(KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> describe) =>
         describe.Answer.Results[0] is { ErrorCode: 0 } result ? result.Configs
             : throw new IOException($"Apache Kafka does not describe the settings of {topic.Name}: {(ErrorCode)describe.Answer.Results[0].ErrorCode}");
+
+    private ImmutableSortedDictionary<string, string> OwnIn(KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> describe) =>
+        SettingsIn(describe).Where(static one => Own(one) is not null)
+            .ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal);
 
     private bool IsRefused(KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> alter) => (ErrorCode)alter.Answer.Responses[0].ErrorCode switch
     {

@@ -32,6 +32,8 @@ internal static class ReplicaReader
             {
                 Starts = Highest([.. views.Select(static view => view.LogStartOffsets)]),
                 HasContinued = views.Any(view => view.HasContinued && view.FencingEpoch == newest.FencingEpoch),
+                SettingsNumber = views.All(static view => view.SettingsChangedMs >= 0)
+                    ? views.Max(static view => view.SettingsChangedMs) : null,
             };
         }),
     ];

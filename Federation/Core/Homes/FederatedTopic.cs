@@ -37,6 +37,9 @@ public sealed record FederatedTopic(
     /// <summary>Those of the home's <see cref="Protocol.Wire.HomeDefaults"/> that are not standard; null if they are not known.</summary>
     public ImmutableSortedDictionary<string, string>? Defaults { get; init; }
 
+    /// <summary>The last change of <see cref="Configs"/> that a home with mirrors has reported; null for none.</summary>
+    public SettingsVersion? SettingsVersion { get; init; }
+
     /// <summary>A client has created the topic, and a policy has mirrored it. So clients can still delete it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ClientsMayDelete { get; init; }

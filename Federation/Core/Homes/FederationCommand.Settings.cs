@@ -8,6 +8,9 @@ public abstract partial record FederationCommand
     {
         /// <summary>See <see cref="FederatedTopic.Defaults"/>; null if they were not read.</summary>
         public IReadOnlyDictionary<string, string>? Defaults { get; init; }
+
+        /// <summary>What the cluster has reported after the settings were read; null if it was not asked, or does not tell.</summary>
+        public SettingsVersion? Version { get; init; }
     }
 
     /// <summary>Changes rpo.max and rpo.regions of a topic whose home is on Apache Kafka, which cannot store them.</summary>

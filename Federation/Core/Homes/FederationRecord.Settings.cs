@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Federation.Core.Homes;
 
 public abstract partial record FederationRecord
@@ -8,5 +10,9 @@ public abstract partial record FederationRecord
     {
         /// <summary>See <see cref="FederatedTopic.Defaults"/>; null if they were not read.</summary>
         public IReadOnlyDictionary<string, string>? Defaults { get; init; }
+
+        /// <summary>See <see cref="FederatedTopic.SettingsVersion"/>; null if it stays.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public SettingsVersion? Version { get; init; }
     }
 }

@@ -58,9 +58,18 @@ public static class RepairRules
         own is { HasContinued: true, Source: null } && own.FencingEpoch == topic.FencingEpoch && topic.Home == region && !topic.IsPromoting
             ? Restore(topic, $"the disks of {region} had fewer records than its bucket") : null;
 
+    /// <summary>The repair of a home whose old disk has all records, but lacks a change of the topic's settings.</summary>
+    internal static FederationCommand? RepairOfSettings(FederationImage image, FederatedTopic topic, RegionId region, ReplicaState? own) =>
+        topic.Home == region && !topic.IsPromoting && own?.FencingEpoch == topic.FencingEpoch && !topic.Mirrors.IsEmpty
+        && SettingsVersion.Of(image, topic, own)?.IsBefore(topic.SettingsVersion) == true
+            ? Restore(topic, $"the cluster of {region} had older settings of the topic than the control ledger") : null;
+
     /// <summary>The command that lets a home fail over to itself, unless the topic changes first.</summary>
     internal static FederationCommand.RestoreHome Restore(FederatedTopic topic, string cause) =>
         new(topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, topic.IsHandingOver, cause);
+
+    /// <summary>A command that ledgers of all versions answer without a change, because no topic has the fencing epoch 0.</summary>
+    internal static FederationCommand NoRepair(FederatedTopic topic) => Restore(topic with { FencingEpoch = 0 }, cause: "");
 
     /// <summary>Advice for a topic whose name another topic has on a cluster. It is safe in any case: the command is refused while a region has the ledger's topic.</summary>
     public static string HowToAdopt(FederatedTopic topic) =>
@@ -139,6 +148,9 @@ public static class RepairRules
         var reserved = topic with
         {
             ReservedEpoch = topic.NextFencingEpoch + UnknownEpochs,
+
+            // A restore of the home must not take the backup's settings.
+            SettingsVersion = null,
             IsRebuilt = topic.IsRebuilt || (!topic.KafkaReplicas.IsEmpty && !topic.Replicas().IsEmpty),
         };
         return topic.IsStartUnknown ? reserved with { FencingEpoch = reserved.NextFencingEpoch, LastFailover = reserved.NextFencingEpoch } : reserved;

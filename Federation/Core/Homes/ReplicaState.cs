@@ -12,6 +12,9 @@ public sealed record ReplicaState(Guid TopicId, string? Source, long FencingEpoc
     /// <summary>Like <see cref="Ends"/>, the log start offsets. Empty from older versions, and from Apache Kafka outside moves.</summary>
     internal IReadOnlyList<long> Starts { get; init; } = [];
 
+    /// <summary>See <see cref="SettingsVersion.Number"/>. Null from older versions and other regions, and if Kafka was not asked.</summary>
+    internal long? SettingsNumber { get; init; }
+
     /// <summary>Whether all end offsets are known.</summary>
     public bool IsComplete => Ends.All(static end => end >= 0);
 

@@ -112,7 +112,16 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
         }
 
         var partitions = sources.Select(static source => source.Replica.Ends.Count).Append(ends.Count == 0 ? topic.Partitions : ends.Count).Max();
-        if (partitions > ends.Count)
+        var hasOlderSettings = false;
+        if (move.IsRestore && topic.SettingsVersion is { } known)
+        {
+            var own = new ReadReplicas(null, [topic.HomeId!.Value]);
+            yield return own;
+            hasOlderSettings = own.Result is [var replica] && replica.SettingsNumber < known.Number;
+        }
+
+        // This also gives the replica the ledger's settings.
+        if (partitions > ends.Count || hasOlderSettings)
         {
             HasChangedLog = true;
             var open = new OpenReplica(topic, partitions);

@@ -29,6 +29,9 @@ public sealed class ReplicaChecks
     /// <summary>How long producers wait if the region's own cluster does not answer.</summary>
     private static readonly TimeSpan ClusterLimit = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long producers wait after a start for the control quorum, without which regions still serve clients.</summary>
+    private static readonly TimeSpan LedgerLimit = TimeSpan.FromSeconds(3);
+
     /// <summary>The pause if the cluster cannot be checked.</summary>
     private static readonly TimeSpan UnknownPause = TimeSpan.FromMinutes(10);
 
@@ -102,6 +105,12 @@ public sealed class ReplicaChecks
 
     private IEnumerable<RegionCall> Release()
     {
+        // This process's copy of the ledger may be from an old disk too. A command that changes nothing waits for the later entries.
+        if (TopicsOf(_machine.Image).Find(topic => topic.Home == _machine.Region && IsHeld(topic.HomeId!.Value)) is { } any)
+        {
+            yield return new Execute(RepairRules.NoRepair(any)) { MayFail = true, Limit = LedgerLimit };
+        }
+
         var began = _machine.Now;
         for (var pause = FirstPause; !_held.IsEmpty || !_uncompared.IsEmpty; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
@@ -174,7 +183,8 @@ public sealed class ReplicaChecks
             var id = topic.HomeId!.Value;
             var own = round.Replicas.GetValueOrDefault(id);
             var ofMember = _machine.Image.BundleOf(topic) is null ? null : RepairRules.RepairOfMember(topic, region, own);
-            if ((RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) ?? ofMember) is { } repair)
+            var ofSettings = RepairRules.RepairOfSettings(_machine.Image, topic, region, own);
+            if ((RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) ?? ofMember ?? ofSettings) is { } repair)
             {
                 _due[id] = (topic.FencingEpoch, topic.IsHandingOver, repair);
             }

@@ -1,4 +1,5 @@
 using Federation.Core.ApacheKafka;
+using Federation.Core.ClusterCalls;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy;
@@ -70,16 +71,15 @@ internal sealed class SettingsReader(FederationImage image, RegionId region, IRe
             yield break;
         }
 
-        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TenantNames.MetadataTopic, Partitions = [new()] }] };
-        var describe = new KafkaCall<DescribeQuorumRequest, DescribeQuorumResponse>(null, request, 0) { Limit = AnswerLimit / 3 };
         var offsets = new KafkaCall<MetadataRequest, MetadataResponse>(null, MetadataLookUp.Of([TenantNames.OffsetsTopic]), MetadataVersion)
         {
-            Limit = describe.Limit,
+            Limit = AnswerLimit / 3,
         };
-        yield return All.Calls([describe, offsets]);
-        if (describe.Answer.Topics is [{ Partitions: [{ ErrorCode: 0 } log] }])
+        MetadataPosition? position = null;
+        yield return All.Calls([MetadataLog.Read((epoch, end) => position = new(epoch, end)), offsets]);
+        if (position is not null)
         {
-            Result.Positions[cluster] = new(log.LeaderEpoch, log.HighWatermark, offsets.Answer.Topics.FirstOrDefault()?.TopicId ?? default);
+            Result.Positions[cluster] = position with { OffsetsId = offsets.Answer.Topics.FirstOrDefault()?.TopicId ?? default };
         }
     }
 

@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Removal;
@@ -59,11 +60,31 @@ internal static class TakeOver
             yield return new All((read.Result ?? []).Where(replica => replica.Source == machine.Region.Name).Select(Promote), TopicsAtOnce);
         }
 
-        // An interrupted move back has given these the settings of a mirror.
-        var borrowed = copy.Topics.Values.Where(static entry => entry is { Borrowed: not null, IsMirror: false });
-        yield return new All(borrowed.Select(MoveBack.RestoreSettings), TopicsAtOnce);
+        // A topic that has failed over since the move began is a mirror now.
+        bool IsMirror(MovedTopic entry) => entry.IsMirror
+            || (machine.Image.Topics.GetValueOrDefault(entry.Name) is { } now && now.HomeId == entry.Id && now.Home != machine.Region);
+
+        var onKafka = copy.Topics.Values.Where(entry => copy.Kind == ClusterKind.ApacheKafka && !IsMirror(entry));
+        yield return new All(onKafka.Select(RestoreSettings), TopicsAtOnce);
         yield return new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, machine.Region, copy.Number));
         yield return new Log($"tenant {tenant} continues with its topics on {copy.Cluster}");
+    }
+
+    /// <summary>An interrupted move has given its copies the settings of a mirror. All others are the source's last ones.</summary>
+    private static IEnumerable<RegionCall> RestoreSettings(MovedTopic entry)
+    {
+        var kafka = new KafkaTopic(entry.Name);
+        if (entry.Replaced is { } replaced)
+        {
+            yield return kafka.Find();
+            if (entry.KafkaId is not null && kafka.Id == entry.KafkaId)
+            {
+                yield return All.One(KafkaSettings.Restore(kafka, replaced));
+                yield break;
+            }
+        }
+
+        yield return All.One(entry.Borrowed is null ? [] : MoveBack.RestoreSettings(entry));
     }
 
     /// <summary>As after a failover, brokers abort open transactions, and accept gaps in the sequences of producers.</summary>

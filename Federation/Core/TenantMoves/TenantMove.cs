@@ -126,6 +126,10 @@ public sealed record MovedTopic(string Name, Guid SourceId, Guid Id, long Fencin
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public BorrowedTopic? Borrowed { get; init; }
 
+    /// <summary>The source's values of the settings that its copy on Apache Kafka has otherwise. A take-over needs them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ImmutableSortedDictionary<string, string>? Replaced { get; init; }
+
     internal bool IsSameAs(MovedTopic other) => (SourceId, Id, FencingEpoch, IsMirror) == (other.SourceId, other.Id, other.FencingEpoch, other.IsMirror);
 }
 

@@ -46,6 +46,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
         }
 
         var wanted = source.Topics.Values.Select(EntryOf).Select(WithSharedCopy).OfType<MovedTopic>()
+            .Select(entry => WithReplaced(entry, source.Topics[entry.Name]))
             .ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
         var outdated = run.Move.Topics.Values.Where(topic => wanted.TryGetValue(topic.Name, out var same)
             ? !same.IsSameAs(topic) || (topic.KafkaId is { } id && target.Topics.GetValueOrDefault(topic.Name)?.Id != id) : run.Bug != MoveBug.DeletedTopicKept).ToList();
@@ -68,6 +69,14 @@ internal sealed class TopicCopies(MoveRun run, long number)
             yield return added.Find(IsTaken) is { } taken
                 ? new Fail($"{run.To} has another topic {MovePlan.NamedOn(run.Machine.Image, run.To, [taken.Name])}, which is left unchanged. Save its records, and delete it on that cluster")
                 : run.Note(MoveNotes.None with { Topics = added });
+        }
+
+        var changed = run.Move.Topics.Values
+            .Where(topic => wanted.GetValueOrDefault(topic.Name)?.Replaced is { } now && topic.Replaced?.SequenceEqual(now) != true)
+            .Select(topic => topic with { Replaced = wanted[topic.Name].Replaced }).ToList();
+        if (changed.Count > 0)
+        {
+            yield return run.Note(MoveNotes.None with { Topics = changed });
         }
 
         var creation = new All(run.Move.Topics.Values.Where(topic => !IsReady(topic) && wanted.ContainsKey(topic.Name)).Select(topic => Create(topic, source.Topics[topic.Name])), TopicsAtOnce);
@@ -175,6 +184,9 @@ internal sealed class TopicCopies(MoveRun run, long number)
         ? new(sample.Name, sample.Id, sample.Id, FencingEpoch: 1, MoveConflicts.IsFork(run.Machine.Image, Region, run.Tenant, sample))
         : MoveConflicts.IsChanging(known, Region) || known.IdIn(Region) != sample.Id ? null
         : new(sample.Name, sample.Id, known.HomeId!.Value, known.FencingEpoch, known.Home != Region);
+
+    private MovedTopic WithReplaced(MovedTopic entry, SampledTopic sample) => run.IsToKafka && !entry.IsMirror
+        ? entry with { Replaced = KafkaSettings.ReplacedIn(DefaultsOf(sample).SetItems(sample.Settings)) } : entry;
 
     /// <summary>If the target has the topic for its readers, the move waits until that copy follows the source.</summary>
     private MovedTopic? WithSharedCopy(MovedTopic? entry)

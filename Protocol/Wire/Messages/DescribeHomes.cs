@@ -42,5 +42,9 @@ public sealed partial class DescribeHomesResponse
         /// <summary>The log start offset of each partition, by number; -1 if this broker does not lead it.</summary>
         [Field("0+", Tag = 1, Tagged = "0+")]
         public List<long> LogStartOffsets { get; set; } = [];
+
+        /// <summary>When a client last changed the topic's settings; 0 if none has, and -1 from older versions.</summary>
+        [Field("0+", Tag = 2, Tagged = "0+")]
+        public long SettingsChangedMs { get; set; } = -1;
     }
 }

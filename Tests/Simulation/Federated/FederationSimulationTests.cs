@@ -50,6 +50,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     /// <summary>The search begins at a seed that has found the bug. After a change of the product, it can take longer.</summary>
     [Theory(Explicit = true)]
     [InlineData("DefaultsStayBehind", 1, "OtherDefaults MoveTopic")]
+    [InlineData("OldDiskKeepsSettings", 1, "ChangeSetting OldDisks")]
     [InlineData("LastCopyDeleted", 51, "Transactions SecondCluster MoveTenant LoseCluster")]
     [InlineData("CutKeepsNoFork", 11, "Bundle SlowLinks EmptyDisks Failover")]
     [InlineData("FollowerKeepsNothing", 104, "Transactions ThreeBrokers TwoReplicas OldDiskOfOne SlowLinks")]

@@ -30,6 +30,9 @@ internal static class RevertedFixes
         .Where(static one => one is { Value: not null, ConfigSource: 1 })
         .ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal);
 
+    [Hook(typeof(SettingsVersion), nameof(SettingsVersion.Of), Bug = "OldDiskKeepsSettings")]
+    public static object? NoVersion(object image, object topic, object own) => null;
+
     [Hook(typeof(CutSteps), "KeepAsFork", Bug = "CutKeepsNoFork")]
     public static IEnumerable<RegionCall> KeepNoFork(object steps, object topic, object ranges) => [];
 

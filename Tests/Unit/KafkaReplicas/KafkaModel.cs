@@ -29,6 +29,9 @@ internal sealed class KafkaModel : IKafkaSender<object>
     /// <summary>Whether the user lacks the right to write markers.</summary>
     public bool RefusesMarkers { get; set; }
 
+    /// <summary>The high watermark of the metadata log.</summary>
+    public long MetadataEnd { get; set; }
+
     public ModelTopic Create(string name, int partitions)
     {
         var topic = Topics[name] = new(name, Guid.NewGuid());
@@ -64,6 +67,7 @@ internal sealed class KafkaModel : IKafkaSender<object>
         WriteTxnMarkersRequest write => new WriteTxnMarkersResponse { Markers = [new() { Topics = [new() { Partitions = [new() { ErrorCode = (short)Write(write) }] }] }] },
         FetchRequest { Topics: [{ Partitions: [var part] } topic] } => new FetchResponse { Responses = [new() { Partitions = [Fetch(Find(topic.Topic, part.Partition), part)] }] },
         DeleteRecordsRequest { Topics: [var topic] } => new DeleteRecordsResponse { Topics = [new() { Partitions = [new() { ErrorCode = (short)DeleteRecords(topic) }] }] },
+        DescribeQuorumRequest => new DescribeQuorumResponse { Topics = [new() { Partitions = [new() { HighWatermark = MetadataEnd }] }] },
         InitProducerIdRequest => new InitProducerIdResponse { ProducerId = ++_producerIds },
         _ => throw new NotSupportedException($"the model does not know {request.GetType().Name}"),
     };

@@ -22,7 +22,8 @@ internal sealed class PartitionWorld : IAsyncDisposable
     public PartitionWorld(
         FaultyStorage? disk = null, FlushMode flush = FlushMode.Batch, LogSettings? settings = null, int leaderEpoch = 0, MirrorOrigin? mirror = null,
         ManualTime? time = null, int partitions = 1, Guid? topicId = null, TimeSpan retentionCheckInterval = default, ILogger? logger = null,
-        Action<Partition>? onAssigned = null, int flusherThreads = 4, int journalFileBytes = 1024 * 1024)
+        Action<Partition>? onAssigned = null, int flusherThreads = 4, int journalFileBytes = 1024 * 1024,
+        Func<Guid, bool>? holdsWrites = null)
     {
         Disk = disk ?? new FaultyStorage();
         Time = time ?? new ManualTime();
@@ -34,6 +35,7 @@ internal sealed class PartitionWorld : IAsyncDisposable
             FlusherThreads = flusherThreads,
             JournalFileBytes = journalFileBytes,
             OnAssigned = onAssigned,
+            HoldsWrites = holdsWrites,
         });
         Image = new TopicImage(topicId ?? TopicId, "t", partitions, ImmutableSortedDictionary<string, string>.Empty, mirror: mirror);
         Topic = Table.Put(Image, Settings, leaderEpoch);

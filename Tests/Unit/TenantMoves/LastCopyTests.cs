@@ -51,6 +51,29 @@ public sealed class LastCopyTests
         Assert.StartsWith("eu has further records of", Assert.Single(outlook.Notes), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("eu", "LogAppendTime", null)]
+    [InlineData("us", "CreateTime", "104857600")]
+    public void A_copy_on_Kafka_that_is_taken_over_loses_the_settings_of_a_mirror(string region, string timestampType, string? maxBytes)
+    {
+        var (driver, ledger, target) = (new MachineDriver(new(region)), new OrdersLedger(), new KafkaModel());
+        var (copy, id) = (target.Create(ledger.Orders.ClusterName, partitions: 1), OrdersLedger.OrdersId);
+        var source = copy.Configs.Add("message.timestamp.type", "LogAppendTime").Add("retention.ms", "-1");
+        copy.Configs = KafkaSettings.OfMirror(source);
+        var entry = new MovedTopic(copy.Name, id, id, 1, IsMirror: false)
+        {
+            KafkaId = copy.Id, Replaced = KafkaSettings.ReplacedIn(source),
+        };
+        var entries = ImmutableSortedDictionary<string, MovedTopic>.Empty.Add(copy.Name, entry);
+        var old = new OldCopy(1, "eu-2", ClusterKind.ApacheKafka, entries, ImmutableSortedDictionary<string, long>.Empty);
+        driver.Run(ledger, seconds: 0, static _ => null);
+        driver.Machine.Start(TakeOver.Complete(driver.Machine, new("demo"), old));
+        driver.Run(ledger, seconds: 0, call => (call as KafkaCall)?.SendWith(target));
+        Assert.Single(driver.Calls.OfType<RegionCall.Execute>());
+        Assert.Equal((timestampType, "-1"), (copy.Configs["message.timestamp.type"], copy.Configs["retention.ms"]));
+        Assert.Equal(maxBytes, copy.Configs.GetValueOrDefault("max.message.bytes"));
+    }
+
     private static void Run(MachineDriver driver, IEnumerable<RegionCall> procedure, KafkaModel source, KafkaModel target)
     {
         driver.Machine.Start(procedure);

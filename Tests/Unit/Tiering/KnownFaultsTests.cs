@@ -61,6 +61,7 @@ public class KnownFaultsTests
         };
 
         Assert.Equal(start, TierRetention.StartOf(manifest, log));
+        Assert.Equal(0, TierRetention.StartOf(manifest, log with { IsUnchecked = true }));
     }
 
     /// <summary>KAFKA-20033 and KAFKA-19599.</summary>

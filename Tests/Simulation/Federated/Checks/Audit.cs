@@ -59,6 +59,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await (applications.Followers?.RequireCaughtUpAsync(after) ?? Task.CompletedTask);
         await TransactionChecks.RequireNonePreparedAsync(world);
         await _settings.RequireUnchangedAsync();
+        await _settings.RequireLastChangeAsync(round);
         await new DeletionChecks(world, round).RequireAsync();
         await (applications.Schemas is { } schemas ? schemas.RequireAsync(round) : Task.CompletedTask);
         await (applications.Worker is { } worker ? QueueChecks.RequireAsync(world, round, worker, after) : Task.CompletedTask);

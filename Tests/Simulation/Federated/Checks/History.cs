@@ -12,6 +12,9 @@ internal sealed class History
 
     public List<Transaction> Transactions { get; } = [];
 
+    /// <summary>The values that <see cref="SettingChecks.ChangedSetting"/> may have, and whether each was confirmed.</summary>
+    public Dictionary<string, bool> SettingValues { get; } = new() { ["4096"] = true };
+
     public HashSet<string> RegionsThatLostDisks { get; } = [];
 
     /// <summary>Whether a region may have begun a log again: it has lost a disk, or the operator has removed a mirror.</summary>

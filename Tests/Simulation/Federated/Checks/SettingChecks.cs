@@ -9,6 +9,9 @@ internal sealed class SettingChecks(World world)
 {
     public const string StartSetting = "share.auto.offset.reset";
 
+    /// <summary>The operator changes it for `orders`. It has no effect on the other checks.</summary>
+    public const string ChangedSetting = "index.interval.bytes";
+
     private const sbyte Topic = 2;
     private const sbyte Group = 32;
     private const string GroupSetting = "consumer.session.timeout.ms";
@@ -53,6 +56,23 @@ internal sealed class SettingChecks(World world)
         }
     }
 
+    /// <summary>Only a lost disk together with another fault can take all copies of a confirmed change out of reach.</summary>
+    public async Task RequireLastChangeAsync(Round round)
+    {
+        var (orders, values) = (world.Plan["orders"], world.History.SettingValues);
+        var settings = await DescribeAsync(world.HomeOf(orders), Topic, orders.Name);
+        var found = settings.Configs.Single(static one => one.Name == ChangedSetting).Value!;
+        if (!values.ContainsKey(found))
+        {
+            var isExcused = round.LosesDisks && round.Faults.Count > 1;
+            Invariant.Require("N8", isExcused, $"{orders} has {ChangedSetting}={found}, not {string.Join(" or ", values.Keys)}");
+            world.Story.Count("settings excused: lost with a disk during another fault");
+        }
+
+        values.Clear();
+        values[found] = true;
+    }
+
     private Task SetAsync(string region, string group, string name, string value)
     {
         var request = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = Group, ResourceName = group }] };
@@ -61,7 +81,7 @@ internal sealed class SettingChecks(World world)
             client.CallAsync(request, 1, static (IncrementalAlterConfigsResponse answer) => answer.Responses[0].ErrorCode));
     }
 
-    private Task CompareAsync(string region, sbyte type, string name) => World.EventuallyAsync("N8", async () =>
+    private async Task<DescribeConfigsResponse.DescribeConfigsResult> DescribeAsync(string region, sbyte type, string name)
     {
         var request = new DescribeConfigsRequest
         {
@@ -69,7 +89,12 @@ internal sealed class SettingChecks(World world)
         };
         var answer = await world.AskAsync(region, $"describe {name}", client =>
             client.CallAsync(request, 4, static (DescribeConfigsResponse answer) => answer.Results[0].ErrorCode));
-        var settings = string.Join(", ", answer.Results[0].Configs.Where(static one => Names.Contains(one.Name))
+        return answer.Results[0];
+    }
+
+    private Task CompareAsync(string region, sbyte type, string name) => World.EventuallyAsync("N8", async () =>
+    {
+        var settings = string.Join(", ", (await DescribeAsync(region, type, name)).Configs.Where(static one => Names.Contains(one.Name))
             .Select(static one => $"{one.Name}={one.Value}").Order(StringComparer.Ordinal));
         _first.TryAdd(name, settings);
         return _first[name] == settings ? null : $"{name} had {_first[name]}, and in {region} it has {settings}";

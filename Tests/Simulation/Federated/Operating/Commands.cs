@@ -21,6 +21,7 @@ internal enum Command
     AddMirror,
     AddPartitions,
     ChangeFailover,
+    ChangeSetting,
     RemoveRegion,
     DeleteRecords,
     DeleteTopic,
@@ -72,7 +73,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
     private int WeightOf(Command command) => command switch
     {
-        Command.MoveTopic => 2,
+        Command.MoveTopic or Command.ChangeSetting => 2,
         Command.MoveBundle => world.Plan.Has(Feature.Bundle) ? 3 : 0,
         Command.AlterBundle => world.Plan.Has(Feature.Bundle) ? 2 : 0,
         Command.CleanUpTenant => OldCopies().Any() ? 30 : 0,
@@ -116,6 +117,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveTopic =>
             applications.MoveWithGroupAsync(() => fed.RunAsync(ArgumentsOf(command), region), round),
         Command.CancelMove => CancelAsync(region),
+        Command.ChangeSetting => ChangeSettingAsync(region),
         Command.MoveTenant => MoveTenantAsync(FreeClusters().First(), region),
         Command.RemoveRegion => removals.RemoveRegionAsync(round, region),
         Command.DeleteRecords => removals.DeleteRecordsAsync(round),
@@ -176,6 +178,21 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
                 await Task.Delay(world.Random.Next(3_000));
                 await fed.RunAsync("tenant move demo --cancel --no-wait", region);
             }
+        }
+
+        return code;
+    }
+
+    private async Task<int> ChangeSettingAsync(string region)
+    {
+        var (value, values) = ($"{World.NowMs}", world.History.SettingValues);
+        values.Add(value, false);
+        var code = await fed.RunAsync($"topic alter orders --config {SettingChecks.ChangedSetting}={value}", region);
+        if (code == 0)
+        {
+            // A request without a clear answer may still arrive.
+            values.Where(static one => one.Value).ToList().ForEach(replaced => values.Remove(replaced.Key));
+            values[value] = true;
         }
 
         return code;

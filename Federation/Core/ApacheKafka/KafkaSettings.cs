@@ -89,13 +89,21 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
         return topic.ReservedEpoch > topic.HomeSince && topic.IsOnKafka(topic.Home) && AreOfMirror(present) && !AreOfMirror(topic.Configs);
     }
 
-    /// <summary>The procedure that gives such a home the ledger's settings, unless the ledger meanwhile learns of another home.</summary>
+    /// <summary>
+    /// The procedure that gives such a home its settings back, unless the ledger meanwhile learns of another home. The link may have
+    /// brought later changes than the backup has, so only the settings that a mirror replaces come from the ledger.
+    /// </summary>
     internal static IEnumerable<RegionCall> PromoteForgottenMirror(FederatedTopic topic, Func<FederationImage> ledger)
     {
         var kafka = new KafkaTopic(topic.ClusterName);
-        yield return kafka.Find();
+        var reader = new KafkaSettings(kafka, topic.Configs);
+        var describe = reader.Describe(null);
+        yield return All.Calls([kafka.Find(), describe]);
+
+        // A mirror has its home's defaults as its own settings.
+        var own = Restore(reader.OwnIn(describe), topic.Configs).RemoveRange(HomeDefaults.Standard.Keys.Except(topic.Configs.Keys));
         var isCurrent = ReferenceEquals(ledger().Topics.GetValueOrDefault(kafka.Name), topic) && kafka.Id == topic.IdIn(topic.Home);
-        yield return All.One(isCurrent ? Promote(kafka, topic, acceptsWrites: true) : []);
+        yield return All.One(isCurrent ? Promote(kafka, topic with { Configs = own }, acceptsWrites: true) : []);
     }
 
     /// <summary>

@@ -92,7 +92,8 @@ public sealed partial class MirrorMachine
         topic.IsOpenDue = false;
         topic.OpenAttempt = ++_lastAttempt;
         outbox.Add(new MirrorEffect.OpenCopy(
-            topic.Name, topic.OpenAttempt, topic.TopicId, topic.PartitionCount, source, topic.Target.FencingEpoch, MirroredConfigs.Choose(topic.Configs)) { Target = topic.Target });
+            topic.Name, topic.OpenAttempt, topic.TopicId, topic.PartitionCount, source, topic.Target.FencingEpoch,
+            MirroredConfigs.Choose(topic.Configs, topic.Target)) { Target = topic.Target });
     }
 
     private void OnCopyOpened(MirrorInput.CopyOpened opened, Now now, Outbox<MirrorEffect> outbox)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Protocol.Wire;
 
@@ -18,6 +19,11 @@ public static class MirroredConfigs
 
     /// <summary>The settings that the copy is opened with.</summary>
     public static ImmutableSortedDictionary<string, string> Choose(ImmutableSortedDictionary<string, string> source) => source.RemoveRange(Local);
+
+    /// <summary>The same for a topic of the ledger. After its restore, a home on Apache Kafka may still have a mirror's settings.</summary>
+    internal static ImmutableSortedDictionary<string, string> Choose(
+        ImmutableSortedDictionary<string, string> source, FederatedTopic topic) =>
+        Choose(KafkaSettings.AreOfForgottenMirror(topic, source) ? KafkaSettings.Restore(source, Of(topic)) : source);
 
     /// <summary>The settings of a replica that is opened without the home: the ledger's, with the home's defaults if it has them.</summary>
     internal static ImmutableSortedDictionary<string, string> Of(FederatedTopic topic) => topic.Defaults is { } defaults

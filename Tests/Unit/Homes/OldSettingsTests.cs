@@ -1,6 +1,7 @@
 using Broker.Core.Metadata;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Core.TenantMoves;
 using Tests.Unit.Cleaning;
@@ -127,6 +128,29 @@ public sealed class OldSettingsTests
         _driver.Machine.Start(KafkaSettings.Promote(new(old.Name), topic, acceptsWrites: false));
         _driver.Run(_ledger, seconds: 0, call => ((KafkaCall)call).SendWith(kafka));
         Assert.Equal("-1", old.Configs[Retention]);
+    }
+
+    [Fact]
+    public void A_restored_ledger_leaves_a_later_change_in_the_mirror_on_Kafka_that_it_takes_for_the_home()
+    {
+        var kafka = new KafkaModel();
+        var mirror = kafka.Create("demo.orders", 2);
+        mirror.Configs = KafkaSettings.OfMirror(mirror.Configs.Add(Retention, "5"));
+        var topic = _ledger.Orders with { Configs = _ledger.Orders.Configs.SetItem(Retention, "1").Add("max.message.bytes", "9") };
+        _ledger.Image = _ledger.Image.WithTopic(topic.WithKafkaReplica(Eu, new(Eu, mirror.Id, IsFilling: false)));
+        _driver.Machine.Start(KafkaSettings.PromoteForgottenMirror(_ledger.Orders, () => _ledger.Image));
+        _driver.Run(_ledger, seconds: 0, call => ((KafkaCall)call).SendWith(kafka));
+        Assert.Equal(("5", "9"), (mirror.Configs[Retention], mirror.Configs["max.message.bytes"]));
+    }
+
+    [Theory]
+    [InlineData(0, "104857600")]
+    [InlineData(18, "9")]
+    public void After_a_restore_of_the_ledger_links_do_not_take_the_settings_of_a_mirror_for_the_homes(long reservedEpoch, string expected)
+    {
+        var topic = _ledger.Orders with { ReservedEpoch = reservedEpoch, Configs = _ledger.Orders.Configs.Add("max.message.bytes", "9") };
+        topic = topic.WithKafkaReplica(Eu, new(Eu, OrdersId, IsFilling: false));
+        Assert.Equal(expected, MirroredConfigs.Choose(KafkaSettings.OfMirror(topic.Configs), topic)["max.message.bytes"]);
     }
 
     [Theory]

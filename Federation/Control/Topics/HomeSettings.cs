@@ -73,8 +73,7 @@ public sealed partial class HomeSettings : IAsyncDisposable
     private async Task<TimeSpan> NoteChangedTopicsAsync(CancellationToken cancel)
     {
         (var before, _seen) = (_seen, _ledger.Image);
-        var changed = _seen.TopicsChangedSince(before)
-            .Where(change => IsNewlyMirrored(change) || (LacksVersion(change) && _ledger.AllowsLongerLeases));
+        var changed = _seen.TopicsChangedSince(before).Where(static change => IsNewlyMirrored(change) || LacksVersion(change));
         try
         {
             foreach (var topics in changed.Select(static change => change.After!).Where(topic => topic.Home == _region).Chunk(NotesAtOnce))

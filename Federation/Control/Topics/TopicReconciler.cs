@@ -170,14 +170,15 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         var needsKind = topic.Failover == FailoverMode.Auto || topic.Configs.Keys.Any(RpoRules.IsSetting);
         var isOnKafka = needsKind && !await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
         var note = new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id) { IsOnKafka = isOnKafka };
-
-        // The ledger refuses defaults until all control nodes are upgraded. HomeSettings adds them then.
-        if (!topic.Mirrors.IsEmpty && _ledger.AllowsLongerLeases)
+        if (!topic.Mirrors.IsEmpty
+            && await _cluster.SettingsWithDefaultsAsync([topic.ClusterName], cancel).ConfigureAwait(false) is var read
+            && read.TryGetValue(topic.ClusterName, out var all)
+            && await TryWriteAsync(note with { Settings = SettingsRules.Note(topic, all) }, cancel).ConfigureAwait(false) is null)
         {
-            var read = await _cluster.SettingsWithDefaultsAsync([topic.ClusterName], cancel).ConfigureAwait(false);
-            note = note with { Settings = read.TryGetValue(topic.ClusterName, out var all) ? SettingsRules.Note(topic, all) : null };
+            return null;
         }
 
+        // The ledger refuses defaults until its feature level has risen. HomeSettings adds them then.
         return await TryWriteAsync(note, cancel).ConfigureAwait(false);
     }
 

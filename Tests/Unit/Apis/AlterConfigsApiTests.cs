@@ -117,5 +117,7 @@ public class AlterConfigsApiTests
         return (ErrorCode)result.ErrorCode;
     }
 
-    private static IEnumerable<string> Own(ClusterApis apis) => apis.Metadata.Image.Find("t")!.Configs.Select(c => $"{c.Key}={c.Value}");
+    private static IEnumerable<string> Own(ClusterApis apis) =>
+        apis.Metadata.Image.Find("t")!.Configs.Remove(global::Broker.Core.Metadata.TopicImage.ChangedConfig)
+            .Select(c => $"{c.Key}={c.Value}");
 }

@@ -107,9 +107,15 @@ public sealed class HomeSettingsTests : IAsyncDisposable
     public async Task The_defaults_of_a_new_mirrored_topic_do_not_wait_for_the_next_check()
     {
         var time = new SetTime();
-        _broker.Answer = _ => new(new DescribeConfigsResponse
+        var described = new DescribeConfigsResponse
         {
             Results = [new() { ResourceName = "demo.new", Configs = [new() { Name = "retention.ms", Value = "9", ConfigSource = 4 }] }],
+        };
+        _broker.Answer = received => new(received.Message switch
+        {
+            DescribeConfigsRequest => described,
+            DescribeHomesRequest => new DescribeHomesResponse(),
+            _ => null,
         });
         await using var admin = new ClusterAdmin([new("127.0.0.1", _broker.EndPoint.Port)], new Clock(time));
         await using var settings = new HomeSettings(new("eu"), _store, admin, NullLogger.Instance, TimeSpan.FromHours(1));

@@ -115,7 +115,8 @@ public sealed class HomeSettingsTests : IAsyncDisposable
         {
             DescribeConfigsRequest => described,
             DescribeHomesRequest => new DescribeHomesResponse(),
-            _ => null,
+            MirrorAppendRequest => new MirrorAppendResponse(),
+            _ => _broker.DefaultMetadata(),
         });
         await using var admin = new ClusterAdmin([new("127.0.0.1", _broker.EndPoint.Port)], new Clock(time));
         await using var settings = new HomeSettings(new("eu"), _store, admin, NullLogger.Instance, TimeSpan.FromHours(1));

@@ -215,7 +215,7 @@ public class ConfigApisTests
         Assert.Equal(ErrorCode.InvalidRequest, await Alter(apis, Topic, "t", false, ("retention.ms", 0, "1"), ("retention.ms", 1, null)));
         Assert.Empty(apis.Metadata.Image.Find("t")!.Configs);
         Assert.Equal(ErrorCode.None, await Alter(apis, Topic, "t", false, ("retention.ms", 0, "1"), ("segment.ms", 0, "2")));
-        Assert.Equal(2, apis.Metadata.Image.Find("t")!.Configs.Count);
+        Assert.Equal(["federation.settings.changed.ms", "retention.ms", "segment.ms"], apis.Metadata.Image.Find("t")!.Configs.Keys);
         Assert.Equal(ErrorCode.None, await Alter(apis, Topic, "t", false));
     }
 

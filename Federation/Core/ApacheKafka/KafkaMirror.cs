@@ -86,7 +86,8 @@ public sealed class KafkaMirror(RegionId region) : IReactor<KafkaMirrorInput, Ka
         yield return topic.Kafka.Find();
         if (topic.Kafka.Id != topic.Id)
         {
-            result(Refused(open, ErrorCode.ReplicaNotAvailable, $"Apache Kafka in {region} does not have the mirror's topic"));
+            var problem = topic.Kafka.Id == Guid.Empty ? "does not have the mirror's topic" : "has another topic under the mirror's name";
+            result(Refused(open, ErrorCode.ReplicaNotAvailable, $"Apache Kafka in {region} {problem}"));
             yield break;
         }
 

@@ -1,3 +1,5 @@
+using Federation.Core.ApacheKafka;
+using Federation.Core.Homes;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Protocol.Transport;
@@ -19,6 +21,9 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
     /// <summary>The first version in which a request can say that the cluster must not create topics.</summary>
     private const short FirstWithoutCreation = 4;
+
+    /// <summary>The first version whose answer has the ids of topics.</summary>
+    private const short FirstWithIds = 10;
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, MetadataRequest request)
     {
@@ -79,7 +84,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             r.Translation.Filter.Metadata(answer);
         }
 
-        HideFilling(r, answer);
+        HideMirrors(r, answer);
         r.ToTenant(answer);
         AddStandbys(r, answer);
         if (internals is not null)
@@ -116,20 +121,31 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         }
     }
 
-    /// <summary>A new mirror on Apache Kafka has empty records until it has reached its home's log start.</summary>
-    private static void HideFilling(GatewayRequest r, MetadataResponse answer)
+    /// <summary>An attached topic may be a copy with its own id, which <see cref="AttachedTopics.IsOther"/> checks.</summary>
+    private static void HideMirrors(GatewayRequest r, MetadataResponse answer)
     {
-        var (topics, region) = (r.Connection.Image?.Topics, r.Tenant.View.Region);
-        foreach (var topic in answer.Topics.Where(topic => topics?.GetValueOrDefault(topic.Name ?? "")?.KafkaReplicaIn(region) is { IsFilling: true }))
+        foreach (var topic in answer.Topics)
         {
-            (topic.ErrorCode, topic.Partitions) = ((short)ErrorCode.LeaderNotAvailable, []);
+            var known = r.Connection.Image?.Topics.GetValueOrDefault(topic.Name ?? "");
+            if (known?.IsHiddenIn(r.Tenant.View.Region, r.Attached.ByClusterName(topic.Name!) is null ? topic.TopicId : Guid.Empty) == true)
+            {
+                (topic.ErrorCode, topic.Partitions) = ((short)ErrorCode.LeaderNotAvailable, []);
+            }
         }
     }
 
     private static ValueTask<UpstreamReply<MetadataResponse>?> AskClusterAsync(GatewayRequest r, MetadataRequest request, bool isAll) =>
-        request.AllowAutoTopicCreation || r.Version >= FirstWithoutCreation
-            ? AskAsync(r, r.Connection.AnyBroker(), request)
-            : AskWithoutCreationAsync(r, request, isAll);
+        r.Version < FirstWithIds && AsksForKafkaMirror(r, request, isAll) ? AskInVersionAsync(r, request, isAll, FirstWithIds)
+        : r.Version < FirstWithoutCreation && !request.AllowAutoTopicCreation ? AskInVersionAsync(r, request, isAll, FirstWithoutCreation)
+        : AskAsync(r, r.Connection.AnyBroker(), request);
+
+    private static bool AsksForKafkaMirror(GatewayRequest r, MetadataRequest request, bool isAll)
+    {
+        var (image, region) = (r.Connection.Image ?? FederationImage.Empty, r.Tenant.View.Region);
+        var topics = isAll ? image.TopicsOf(r.Tenant.Names.Tenant)
+            : request.Topics!.Select(topic => image.Topics.GetValueOrDefault(r.Names.TopicToCluster(topic.Name ?? "")));
+        return topics.Any(topic => topic?.IsOnKafka(region) == true && topic.Mirrors.Contains(region));
+    }
 
     /// <summary>
     /// The cluster must not create topics that the federation has, or that belong in the home of a bundle. If the request also has other topics, which it may create, the
@@ -165,8 +181,9 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         IncludeTopicAuthorizedOperations = all.IncludeTopicAuthorizedOperations,
     };
 
-    /// <summary>Sends a request of an old client in a newer version, so that the cluster creates no topics.</summary>
-    private static ValueTask<UpstreamReply<MetadataResponse>?> AskWithoutCreationAsync(GatewayRequest r, MetadataRequest request, bool isAll)
+    /// <summary>Sends a request of an old client in a newer version.</summary>
+    private static ValueTask<UpstreamReply<MetadataResponse>?> AskInVersionAsync(
+        GatewayRequest r, MetadataRequest request, bool isAll, short version)
     {
         if (r.Connection.AnyBroker() is not { } broker)
         {
@@ -175,7 +192,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         r.ToCluster(request, broker.NodeId);
         request.Topics = isAll ? null : request.Topics;
-        return r.AskFirstAsync<MetadataResponse>(broker, request, FirstWithoutCreation);
+        return r.AskFirstAsync<MetadataResponse>(broker, request, version);
     }
 
     // A tenant sees none of the cluster's internal topics. A request for one must not create a topic of that name with the tenant's prefix.

@@ -193,7 +193,13 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             ];
         }
 
-        return await CommitAsync(group.Key, [.. decided.Select(static one => one.Store).OfType<GroupCommit>()]).ConfigureAwait(false) switch
+        var error = await CommitAsync(group.Key, [.. decided.Select(static one => one.Store).OfType<GroupCommit>()]).ConfigureAwait(false);
+        if (error == ErrorCode.UnknownMemberId)
+        {
+            _options.OffsetProblems.ReportMembers(group.Key, $"{_cluster.Cluster}", _options.Clock.Monotonic);
+        }
+
+        return error switch
         {
             ErrorCode.None => decided.Where(static one => one.IsPending).Select(static one => one.Commit with { IsStored = one.Commit.IsStored || one.Store is not null }),
 

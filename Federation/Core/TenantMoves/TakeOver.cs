@@ -54,10 +54,10 @@ internal static class TakeOver
         {
             var present = new ClusterTopics(tenant, copy.Cluster, copy.Kind);
             yield return present.Read();
-            var local = RegionRemovalRules.AllLocalTopics(machine.Image, machine.Region, tenant.Name, present.Topics.Keys);
-            var read = new ReadReplicas(null, [.. local.Select(name => present.Topics[name].Id)]);
-            yield return read;
-            yield return new All((read.Result ?? []).Where(replica => replica.Source == machine.Region.Name).Select(Promote), TopicsAtOnce);
+            var fenced = new Dictionary<string, ReplicaState>();
+            var ids = present.Topics.ToDictionary(static topic => topic.Key, static topic => topic.Value.Id);
+            yield return All.One(FindFenced(machine, ids, fenced));
+            yield return new All(fenced.Values.Select(Promote), TopicsAtOnce);
         }
 
         // A topic that has failed over since the move began is a mirror now.
@@ -68,6 +68,20 @@ internal static class TakeOver
         yield return new All(onKafka.Select(RestoreSettings), TopicsAtOnce);
         yield return new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, machine.Region, copy.Number));
         yield return new Log($"tenant {tenant} continues with its topics on {copy.Cluster}");
+    }
+
+    /// <summary>Finds the local topics that refuse writes, because a move has left them as its copies or as its fenced source.</summary>
+    /// <param name="ids">The ids of some topics of the cluster, by name.</param>
+    public static IEnumerable<RegionCall> FindFenced(
+        RegionMachine machine, IReadOnlyDictionary<string, Guid> ids, Dictionary<string, ReplicaState> fenced)
+    {
+        var local = RegionRemovalRules.AllLocalTopics(machine.Image, machine.Region, tenant: null, ids.Keys).ToDictionary(one => ids[one]);
+        var read = new ReadReplicas(null, [.. local.Keys]);
+        yield return All.Calls(local.Count == 0 ? [] : [read]);
+        foreach (var replica in read.Result?.Where(replica => replica.Source == machine.Region.Name) ?? [])
+        {
+            fenced[local[replica.TopicId]] = replica;
+        }
     }
 
     /// <summary>An interrupted move has given its copies the settings of a mirror. All others are the source's last ones.</summary>

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Federation.Core.Homes;
@@ -92,6 +93,29 @@ public sealed class RunningCopiesTests(RunningClusters regions) : IClassFixture<
             (await regions.Http.GetStringAsync($"{regions.Url}/v1/status")).Contains(Advice, StringComparison.Ordinal));
         await regions.OutputAsync(Advice);
         Assert.Equal(1, await WriteAsync(config, "events"));
+    }
+
+    /// <summary>The fenced source of a move is in the same state as a target whose disk is from the middle of one.</summary>
+    [Fact]
+    public async Task Local_topics_that_a_move_has_left_without_writes_are_reported_and_taken_over()
+    {
+        var config = await regions.NewTenantAsync("frozen", "eu,us");
+        await WriteAsync(config, "events");
+        await regions.OutputAsync($"tenant move frozen --to-cluster eu-2 --keep-old {Move}");
+        await DeleteAsync("eu-2", "frozen.events");
+        await regions.RefusesAsync("tenant clean-up frozen --cluster eu", "eu has records of frozen.events that eu-2");
+        var moves = JsonNode.Parse(await regions.Http.GetStringAsync($"{regions.Url}/v1/tenant-moves?tenant=frozen"))!["moves"]!;
+        await regions.ExecuteAsync(new FederationCommand.NoteOldCopyDeleted("frozen", new("eu"), (long)moves[0]!["number"]!));
+        await regions.ExecuteAsync(new FederationCommand.PlaceTenant("frozen", "eu"));
+
+        const string Advice = "tenant move frozen --to-cluster eu --take-over";
+        async Task<bool> IsReportedAsync() => (await regions.Http.GetStringAsync($"{regions.Url}/v1/status"))
+            .Contains("eu refuses writes to frozen.events", StringComparison.Ordinal);
+
+        await Wait.UntilAsync(IsReportedAsync);
+        await regions.OutputAsync(Advice);
+        Assert.Equal(1, await WriteAsync(config, "events"));
+        await Wait.UntilAsync(async () => !await IsReportedAsync());
     }
 
     private static IAdminClient Admin(ClientConfig config) => new AdminClientBuilder(config).SetLogHandler(static (_, _) => { }).Build();

@@ -111,8 +111,11 @@ internal static class MoveCommands
         foreach (var topic in moves.Staying ?? [])
         {
             var region = body.From ?? "its region";
+
+            // A region that is down cannot count its records again.
+            var count = topic.Records is { } records ? $" Records: {records}{(body.Failover ? " at the last count" : "")}." : "";
             Output.Say($"{topic.Tenant}.{topic.Topic}: stays in {region}, because it has no mirror. "
-                + $"It cannot be used while {region} is down.{(topic.Records is { } records ? $" Records: {records}." : "")}");
+                + $"It cannot be used while {region} is down.{count}");
         }
 
         Array.ForEach(moves.Unknown ?? [], static unknown => Output.Say($"Not known: {unknown}"));

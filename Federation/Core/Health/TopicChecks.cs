@@ -86,7 +86,7 @@ public static class TopicChecks
     private static Finding ForkWaiting(
         FederatedTopic topic, FederatedBundle? bundle, bool hasCut, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),
-        $"{topic.ClusterName} lacks {Records(fork.Waiting())} that the fork {fork.Topic} in {fork.Region} has",
+        $"{topic.ClusterName} lacks up to {Records(fork.Waiting())} that the fork {fork.Topic} in {fork.Region} has",
         topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork)
             : bundle is not null ? $"If the application of bundle {bundle.Name} has computed these records from other topics of the bundle, it computes them again: "
                 + $"delete the fork with `fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. Only if they are its input: {HowToRestore(topic, fork)}"

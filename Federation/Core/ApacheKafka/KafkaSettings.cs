@@ -7,6 +7,8 @@ using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using static Federation.Core.RegionControl.RegionCall;
+using DescribeCall = Federation.Core.ApacheKafka.KafkaCall<
+    Protocol.Wire.Messages.DescribeConfigsRequest, Protocol.Wire.Messages.DescribeConfigsResponse>;
 
 namespace Federation.Core.ApacheKafka;
 
@@ -62,10 +64,9 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     /// <summary>The procedure that does this for a copy that begins to accept writes on Apache Kafka. Its other settings stay.</summary>
     internal static IEnumerable<RegionCall> Restore(KafkaTopic kafka, ImmutableSortedDictionary<string, string> home)
     {
-        var reader = new KafkaSettings(kafka, home);
-        var describe = reader.Describe(null);
+        var describe = Describe(kafka);
         yield return describe;
-        yield return All.One(new KafkaSettings(kafka, Restore(reader.OwnIn(describe), home)).Apply());
+        yield return All.One(new KafkaSettings(kafka, Restore(OwnIn(describe), home)).Apply());
     }
 
     /// <summary>Those of a home's settings that <see cref="OfMirror"/> replaces.</summary>
@@ -96,12 +97,11 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     internal static IEnumerable<RegionCall> PromoteForgottenMirror(FederatedTopic topic, Func<FederationImage> ledger)
     {
         var kafka = new KafkaTopic(topic.ClusterName);
-        var reader = new KafkaSettings(kafka, topic.Configs);
-        var describe = reader.Describe(null);
+        var describe = Describe(kafka);
         yield return All.Calls([kafka.Find(), describe]);
 
         // A mirror has its home's defaults as its own settings.
-        var own = Restore(reader.OwnIn(describe), topic.Configs).RemoveRange(HomeDefaults.Standard.Keys.Except(topic.Configs.Keys));
+        var own = Restore(OwnIn(describe), topic.Configs).RemoveRange(HomeDefaults.Standard.Keys.Except(topic.Configs.Keys));
         var isCurrent = ReferenceEquals(ledger().Topics.GetValueOrDefault(kafka.Name), topic) && kafka.Id == topic.IdIn(topic.Home);
         yield return All.One(isCurrent ? Promote(kafka, topic with { Configs = own }, acceptsWrites: true) : []);
     }
@@ -114,10 +114,9 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     internal static IEnumerable<RegionCall> Promote(KafkaTopic kafka, FederatedTopic home, bool acceptsWrites)
     {
         var known = MirroredConfigs.Of(home);
-        var (own, reader) = (HomeDefaults.Without(known), new KafkaSettings(kafka, known));
-        var describe = reader.Describe(null);
+        var (own, describe) = (HomeDefaults.Without(known), Describe(kafka));
         yield return describe;
-        var present = reader.OwnIn(describe);
+        var present = OwnIn(describe);
 
         // A home's old disk has its own former settings, and none from the link.
         var isRestored = home is { Move.IsRestore: true, SettingsVersion: not null, Defaults: not null };
@@ -146,7 +145,7 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     public IEnumerable<RegionCall> Apply()
     {
         wanted = wanted.RemoveRange(WriteGuards.KafkaRpo.Names);
-        var describe = Describe(null);
+        var describe = Describe(topic);
         yield return describe;
         var present = SettingsIn(describe).Where(static setting => MirroredConfigs.IsMirrored(setting.Name)).ToList();
         _leftOut.AddRange(wanted.Keys.Where(name => !ForMirrors.ContainsKey(name) && !present.Exists(setting => setting.Name == name)));
@@ -179,19 +178,21 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     /// <summary>The procedure that reads whether a topic has the <see cref="Mark"/>.</summary>
     internal static IEnumerable<RegionCall> ReadMark(KafkaTopic topic, Action<bool> result)
     {
-        var settings = new KafkaSettings(topic, ForMirrors);
-        var describe = settings.Describe(null);
+        var describe = Describe(topic);
         yield return describe;
-        result(settings.SettingsIn(describe).Exists(static setting => setting.Name == Mark && Own(setting) == MarkValue));
+        result(OwnIn(describe).GetValueOrDefault(Mark) == MarkValue);
     }
 
     private static string? Own(DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult setting) => setting.ConfigSource == OwnSetting ? setting.Value : null;
 
-    private List<DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult> SettingsIn(KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> describe) =>
-        describe.Answer.Results[0] is { ErrorCode: 0 } result ? result.Configs
-            : throw new IOException($"Apache Kafka does not describe the settings of {topic.Name}: {(ErrorCode)describe.Answer.Results[0].ErrorCode}");
+    private static List<DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult> SettingsIn(DescribeCall describe)
+    {
+        var result = describe.Answer.Results[0];
+        return result.ErrorCode == 0 ? result.Configs
+            : throw new IOException($"Apache Kafka does not describe the settings of {result.ResourceName}: {(ErrorCode)result.ErrorCode}");
+    }
 
-    private ImmutableSortedDictionary<string, string> OwnIn(KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> describe) =>
+    private static ImmutableSortedDictionary<string, string> OwnIn(DescribeCall describe) =>
         SettingsIn(describe).Where(static one => Own(one) is not null)
             .ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal);
 
@@ -207,7 +208,7 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     {
         for (var looks = 0; looks < MaxLooks; looks++)
         {
-            var describe = Describe(broker) with { MayFail = true };
+            var describe = Describe(topic, broker) with { MayFail = true };
             yield return describe;
             if (describe.Failure is not null || describe.Answer.Results[0].Configs.Exists(setting => setting.Name == TimestampType && Own(setting) == timestampType))
             {
@@ -220,7 +221,7 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
         yield return new Fail($"{broker.Host}:{broker.Port} does not apply the settings of {topic.Name} yet");
     }
 
-    private KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> Describe(DnsEndPoint? broker) =>
+    private static DescribeCall Describe(KafkaTopic topic, DnsEndPoint? broker = null) =>
         new(broker, new() { Resources = [new() { ResourceType = TopicResource, ResourceName = topic.Name, ConfigurationKeys = null }] }, DescribeVersion);
 
     private KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> Alter(List<string> names)

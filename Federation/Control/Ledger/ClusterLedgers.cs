@@ -24,6 +24,8 @@ public static class ClusterLedgers
 
         public bool HasApiProofs => ledger.HasApiProofs;
 
+        public bool AllowsLongerLeases => ledger.AllowsLongerLeases;
+
         public ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default) => ledger.ExecuteAsync(command, cancel);
     }
 }

@@ -34,9 +34,20 @@ public sealed class KafkaMirrorFindingsTests(ApacheKafka kafka)
             Assert.Equal(ErrorCode.LeaderNotAvailable, await AskAsync(version, topics: null));
         }
 
+        // A running consumer fetches without new metadata.
+        Assert.Equal(ErrorCode.NotLeaderForPartition, await FetchByNameAsync());
         await direct.DeleteTopicsAsync(["demo.renewed"]);
         await Wait.UntilAsync(
-            async () => await AskAsync(1, [new() { Name = "renewed" }]) == ErrorCode.NoError, Limit, () => $"no mirror:\n{regions.Output}");
+            async () => await AskAsync(1, [new() { Name = "renewed" }]) == 0 && await FetchByNameAsync() == 0,
+            Limit,
+            () => $"no new mirror:\n{regions.Output}");
+
+        async Task<ErrorCode> FetchByNameAsync()
+        {
+            var fetch = new FetchRequest { Topics = [new() { Topic = "renewed", Partitions = [new() { PartitionMaxBytes = 1000 }] }] };
+            var answer = await Ask.OnceAsync<FetchRequest, FetchResponse>($"{gateway.Address}", gateway.Port, fetch, 12);
+            return (ErrorCode)answer!.Responses[0].Partitions[0].ErrorCode;
+        }
 
         async Task<ErrorCode> AskAsync(short version, List<MetadataRequest.MetadataRequestTopic>? topics)
         {

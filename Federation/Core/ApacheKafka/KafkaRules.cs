@@ -31,6 +31,10 @@ public static class KafkaRules
         topic.Forks.LastOrDefault(fork => fork.Region == region && fork is { InTopic: not null, State: not ForkState.Discarded }
             && (fork.Missing.Count == 0 || topic.CutOf(region)?.FencingEpoch == fork.FencingEpoch));
 
+    /// <summary>Whether a region has a mirror of the topic, and has it on Kafka.</summary>
+    internal static bool IsKafkaMirrorIn(this FederatedTopic topic, RegionId region) =>
+        topic.IsOnKafka(region) && topic.Mirrors.Contains(region);
+
     /// <summary>
     /// Whether gateways hide what Kafka has under the name of a region's replica. A new mirror has empty records until it has reached its
     /// home's log start. And an old disk can bring a deleted topic back, whose records consumers would take for those of the mirror.

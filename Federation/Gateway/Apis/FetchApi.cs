@@ -148,8 +148,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
     private async ValueTask<Answer> ServeWholeAsync(GatewayRequest r, FetchRequest request)
     {
-        var reply = r.Connection.AnyBroker() is { } broker
-            ? await r.AskAsync<FetchResponse>(broker, request, Math.Clamp(request.MaxBytes, 0, Limits.MaxFetchBytes)).ConfigureAwait(false) : null;
+        var reply = r.Connection.AnyBroker() is { } broker ? await r.FetchAsync(broker, request).ConfigureAwait(false) : null;
         var response = reply?.Message ?? Unreached(request);
         try
         {

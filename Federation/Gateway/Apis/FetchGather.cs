@@ -163,7 +163,7 @@ internal sealed class FetchGather(ClientFetches fetches, AttachedTopics attached
         // After a shorter wait, a broker would return fewer than MinBytes.
         var isDivided = leftMs > MaxOpenMs && request.MinBytes == 1 && asked > 1;
         part.MaxWaitMs = isDivided ? MaxOpenMs : leftMs;
-        var answer = Find(r, broker) is { } upstream ? r.AskAsync<FetchResponse>(upstream, part, Math.Clamp(part.MaxBytes, 0, Limits.MaxFetchBytes)) : default;
+        var answer = Find(r, broker) is { } upstream ? r.FetchAsync(upstream, part) : default;
         _open.Add(broker, new(answer.AsTask(), now, isDivided));
     }
 

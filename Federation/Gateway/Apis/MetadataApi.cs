@@ -144,7 +144,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         var (image, region) = (r.Connection.Image ?? FederationImage.Empty, r.Tenant.View.Region);
         var topics = isAll ? image.TopicsOf(r.Tenant.Names.Tenant)
             : request.Topics!.Select(topic => image.Topics.GetValueOrDefault(r.Names.TopicToCluster(topic.Name ?? "")));
-        return topics.Any(topic => topic?.IsOnKafka(region) == true && topic.Mirrors.Contains(region));
+        return topics.Any(topic => topic?.IsKafkaMirrorIn(region) == true);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Federation.Gateway.Connections;
 using Kernel.Machines;
 using Protocol.Transport;
@@ -22,12 +23,25 @@ internal sealed class UpstreamLink(UpstreamBroker broker, string clientId, Answe
     private bool _isConnecting;
     private Instant _connectingSince;
     private bool _isClosed;
+    private ConcurrentDictionary<Guid, bool>? _seenTopics;
 
     /// <summary>The broker to which the next connection is made. Its address never changes.</summary>
     public UpstreamBroker Broker { get; set; } = broker;
 
     /// <summary>Whether the last connection was to a broker in this process, without a socket.</summary>
     public bool IsInMemory { get; private set; }
+
+    /// <summary>The ids of topics that the broker has shown on the present connection. It may return with another disk.</summary>
+    public ConcurrentDictionary<Guid, bool> SeenTopics
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _seenTopics ??= new();
+            }
+        }
+    }
 
     /// <summary>The budget of the client connection.</summary>
     public AnswerBudget Budget => budget;
@@ -189,7 +203,7 @@ internal sealed class UpstreamLink(UpstreamBroker broker, string clientId, Answe
 
         _isConnecting = true;
         _connectingSince = watch.Now;
-        _client = null;
+        (_client, _seenTopics) = (null, null);
         watch.Add(this);
         _ = ConnectAsync();
     }

@@ -52,7 +52,8 @@ public sealed class KafkaReplicas
             yield return kafka.ReadOffsets(LogPlace.End, out var ends);
             if (!isOwn || Array.Exists(ends, static end => end > 0) || ends.Length > topic.Partitions)
             {
-                yield return new Fail($"Apache Kafka has another topic {topic.Name} of tenant {topic.Tenant}, which is left unchanged. Save its records, and delete it on that cluster");
+                yield return new Fail($"Apache Kafka has another topic {topic.Name} of tenant {topic.Tenant}, which is left unchanged. "
+                    + $"Save its records, and delete it on that cluster. Unless that is imported, its name there is {topic.ClusterName}");
             }
 
             if (!ends.Contains(-1))

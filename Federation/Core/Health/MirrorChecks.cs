@@ -85,6 +85,11 @@ public static class MirrorChecks
                 subject, evidence, $"Add a mirror in a region with Federation's brokers: `fed topic alter {Arguments(topic)} --mirror REGION`."),
             MirrorFault.Refused => FindingKind.MirrorRefused.About(subject, evidence),
             _ when first.Error is null => FindingKind.MirrorLagging.About(subject, evidence),
+            _ when topic?.IsOnKafka(new(first.Region)) == true => FindingKind.MirrorPaused.About(
+                subject,
+                evidence,
+                $"If `mirror-refused` names this topic too, follow that finding. Otherwise check that the brokers of {first.SourceRegion} "
+                    + $"and the brokers of {first.Region} run and have the topic. The mirror then continues by itself."),
             _ => FindingKind.MirrorPaused.About(
                 subject, evidence, $"Check that the brokers of {first.SourceRegion} and the brokers of {first.Region} run and have the topic. The mirror then continues by itself."),
         };

@@ -92,8 +92,9 @@ internal sealed class StrayTopics
                 {
                     var (tenant, own) = (new TenantId(topics.Key), before.PlacementOf(cluster.Region, topics.Key));
                     found.Add((tenant, $"tenant {tenant} is on {own}, but {cluster.Name} has its topics {MovePlan.Named(topics)}. "
-                        + $"{LastCopy.HowToTakeOver(tenant, cluster.Name)} continues with them, and with --dry-run compares both. "
-                        + $"If they are not needed, delete them with a Kafka client at a broker of {cluster.Name}"));
+                        + $"{LastCopy.HowToTakeOver(tenant, cluster.Name)} continues with them, unless {own} has all their records. "
+                        + $"With --dry-run, it only compares. If they are not needed, delete them "
+                        + $"with a Kafka client at a broker of {cluster.Name}"));
                 }
             }
         }

@@ -56,7 +56,8 @@ internal static class TakeOverRules
         var done = new TenantMove(move?.Number ?? image.Version, from.Name, taken.Cluster, from.Kind, taken.ClusterKind, new())
         {
             Phase = TenantMovePhase.Rejoining,
-            Reason = $"the tenant has taken over what {taken.Cluster} had. Records and commits that only {from.Name} had are missing",
+            Reason = $"the tenant has taken over what {taken.Cluster} had. Records and commits "
+                + (from.Name == taken.Cluster ? "that are newer than its disks are missing" : $"that only {from.Name} had are missing"),
         };
         var left = old?.Topics ?? done.Topics;
         var entries = left.SetItems((move?.Topics ?? done.Topics).Values

@@ -104,7 +104,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     internal Clusters.ClusterMembership Membership { get; } = new(ledger, options);
 
     /// <summary>Moves tenants between clusters.</summary>
-    internal TenantMoves.TenantMoveAdmin TenantMoveAdmin => field ??= new(ledger, Membership);
+    internal TenantMoves.TenantMoveAdmin TenantMoveAdmin => field ??= new(ledger, Membership, new(ledger, options), Access);
 
     internal TenantMoves.WayBack WayBack => field ??= new(ledger, Membership);
 

@@ -70,9 +70,11 @@ internal static class TenantMoveCommands
             var move = isUndone
                 ? (await client.SendAsync(TenantMoveCalls.Cancel(tenant, cluster), cancel).ConfigureAwait(false)).Value
                 : await BeginAsync(client, parsed, tenant, body, cancel).ConfigureAwait(false);
-            move = parsed.GetValue(noWait) || parsed.GetValue(dryRun) ? move : await FollowAsync(client, parsed, move, cancel).ConfigureAwait(false);
+            var isUnfinished = IsUnfinishedTakeOver(body, move);
+            move = parsed.GetValue(noWait) || parsed.GetValue(dryRun) || isUnfinished ? move
+                : await FollowAsync(client, parsed, move, cancel).ConfigureAwait(false);
             Output.Print(move, TenantMoveJson.Default.TenantMoveResource, format, Columns, [Row(move)], parsed.InvocationConfiguration.Output);
-            return move.State == "cancelled" && !isUndone ? ExitCode.Conflict : ExitCode.Ok;
+            return isUnfinished ? ExitCode.Partial : move.State == "cancelled" && !isUndone ? ExitCode.Conflict : ExitCode.Ok;
         });
     }
 
@@ -158,6 +160,10 @@ internal static class TenantMoveCommands
     private static async Task<TenantMoveList> ListAsync(ControlClient client, string? tenant, CancellationToken cancel) =>
         (await client.SendAsync(TenantMoveCalls.List(tenant), cancel).ConfigureAwait(false)).Value;
 
+    /// <summary>The region waits for a take-over before it answers.</summary>
+    private static bool IsUnfinishedTakeOver(MoveTenantBody body, TenantMoveResource move) =>
+        body is { TakeOver: true, DryRun: false } && move.State != "done";
+
     /// <summary>Says what will differ before anything is changed.</summary>
     private static async Task<TenantMoveResource> BeginAsync(ControlClient client, ParseResult parsed, string tenant, MoveTenantBody wanted, CancellationToken cancel)
     {
@@ -180,6 +186,7 @@ internal static class TenantMoveCommands
         }
 
         Say(parsed, move.Number is null ? $"tenant {tenant} can move to {move.To}; nothing was changed"
+            : IsUnfinishedTakeOver(body, move) ? $"fed: {move.Problem}"
             : $"tenant {tenant} is moving from {move.From} to {move.To}, also if this command ends. `fed tenant move {tenant} --cancel` stops that");
         return move;
     }

@@ -1,6 +1,7 @@
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Measurements;
+using Federation.Control.TenantMoves;
 using Federation.Core.Clusters;
 using Federation.Core.Grants;
 using Federation.Core.Homes;
@@ -120,7 +121,9 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
     }
 
     /// <param name="acceptsLoss">See <see cref="FederationCommand.RemoveCluster"/>. It is refused while the cluster answers, because its tenants can then be moved.</param>
-    public async Task<ClusterChange> RemoveAsync(string name, bool acceptsLoss, bool isDryRun, CancellationToken cancel)
+    /// <returns>It is not complete while a tenant is still taking over a copy.</returns>
+    public async Task<(ClusterChange Change, bool IsComplete)> RemoveAsync(
+        string name, bool acceptsLoss, bool isDryRun, CancellationToken cancel)
     {
         var before = ledger.Image;
         var cluster = before.FindCluster(name) ?? before.Clusters.GetValueOrDefault(name);
@@ -146,7 +149,11 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
             var copy = hasCopy ? ", with what a move has copied or left there" : "";
             return $"tenant {tenant} {(isDryRun ? "would be" : "is now")} on cluster {next.Name}{copy}";
         });
-        return new(isDryRun ? Describe(before, cluster!, tenants.Length, facts: null) : Describe(after, after.Clusters[name], 0, facts: null), tenants, [.. notes]);
+        var unfinished = isDryRun || !isLost ? []
+            : await new TakeOverWait(ledger, options).UnfinishedAsync(cluster!.Region, tenants, cancel).ConfigureAwait(false);
+        var removed = isDryRun ? Describe(before, cluster!, tenants.Length, facts: null)
+            : Describe(after, after.Clusters[name], 0, facts: null);
+        return (new(removed, tenants, [.. notes, .. unfinished]), unfinished.Length == 0);
     }
 
     /// <summary>The cluster as the request describes it.</summary>

@@ -23,7 +23,10 @@ internal static class MembershipEndpoints
         app.MapDelete("/v1/clusters/{name}/drain", async (string name, CancellationToken cancel) =>
             Results.Json(await clusters.DrainAsync(name, isDraining: false, cancel).ConfigureAwait(false), json.ClusterChange)).Produces<ClusterChange>().For(Scope.Federation);
         app.MapDelete("/v1/clusters/{name}", async (string name, bool? acceptLoss, bool? dryRun, CancellationToken cancel) =>
-            Results.Json(await clusters.RemoveAsync(name, acceptLoss == true, dryRun == true, cancel).ConfigureAwait(false), json.ClusterChange))
-            .Produces<ClusterChange>().For(Scope.Federation);
+        {
+            var (change, isComplete) = await clusters.RemoveAsync(name, acceptLoss == true, dryRun == true, cancel).ConfigureAwait(false);
+            var status = isComplete ? StatusCodes.Status200OK : StatusCodes.Status202Accepted;
+            return Results.Json(change, json.ClusterChange, statusCode: status);
+        }).ProducesChange<ClusterChange>().For(Scope.Federation);
     }
 }

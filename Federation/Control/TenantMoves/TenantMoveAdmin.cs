@@ -2,6 +2,7 @@ using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Measurements;
+using Federation.Control.Tenants;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
@@ -13,7 +14,7 @@ namespace Federation.Control.TenantMoves;
 /// Begins, lists and cancels the moves of tenants in all regions. The regions carry them out. Each method throws <see cref="RefusedException"/>, or <see cref="IOException"/> if
 /// the ledger does not answer. Thread-safe; keeps no state.
 /// </summary>
-internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership regions)
+internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership regions, TakeOverWait takeOvers, AccessChanges access)
 {
     /// <param name="tenant">Null for all tenants.</param>
     public async Task<TenantMoveList> ListAsync(string? tenant, CancellationToken cancel)
@@ -28,8 +29,9 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         var asked = all.Where(static known => known is not { Move: null, OldCopies.IsEmpty: true }).Select(static known => known.Region).Distinct().ToList();
         var answers = asked.Zip(await Task.WhenAll(asked.Select(region => regions.TryAskAsync(region, new MeasureCall.ReadTenantMoves(), cancel))).ConfigureAwait(false)).ToDictionary();
         return new(
-            [.. all.Select(known => Describe(known, answers.GetValueOrDefault(known.Region)))],
-            [.. all.SelectMany(known => known.OldCopies.Select(old => Describe(known, old, answers[known.Region])))]);
+            [.. all.Select(known => Describe(image, known, answers.GetValueOrDefault(known.Region)))],
+            [.. all.SelectMany(known => known.OldCopies.Where(old => old != TakenOver(image, known))
+                .Select(old => Describe(known, old, answers[known.Region])))]);
     }
 
     /// <summary>Has the region check both clusters, and then begins the move. If the tenant is moving there already, this only returns that move.</summary>
@@ -132,7 +134,15 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         if (!isDryRun)
         {
             await ExecuteAsync(command, cancel).ConfigureAwait(false);
+
+            // A gateway that does not know of the take-over still writes to the other cluster.
+            var gateways = access.UnconfirmedAsync(region, ledger.Image.Version, cancel);
+            var unfinished = await takeOvers.UnfinishedAsync(region, [tenant], cancel).ConfigureAwait(false);
+            var lagging = string.Join(", ", await gateways.ConfigureAwait(false));
+            var problem = unfinished.FirstOrDefault()
+                ?? (lagging.Length == 0 ? null : $"{lagging} has not confirmed the take-over, and may still use cluster {move.From}");
             move = Describe(ledger.Image.MovesOf(region, tenant)!, answer: null);
+            move = problem is null ? move : move with { State = "switching", Problem = problem };
         }
 
         return move with { Topics = outlook.Topics, Records = outlook.Records, Notes = [.. outlook.Notes] };
@@ -144,6 +154,20 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         return image.PlacementOf(region, tenant) != from ? throw RefusedException.Conflict($"tenant {tenant} is not on cluster {from}")
             : image.MoveOf(region, tenant)?.To ?? TenantPlacements.LeastLoaded(image.ClustersOf(region).Where(cluster => cluster.Name != from && cluster.TakesTenants))?.Name
                 ?? throw RefusedException.Conflict($"no other cluster of {region} takes tenants");
+    }
+
+    /// <summary>The copy that the last move has taken over, until its topics accept writes.</summary>
+    private static OldCopy? TakenOver(FederationImage image, MovedTenant known) =>
+        known is { Move: null, Last.Phase: TenantMovePhase.Rejoining } ? TakeOverWait.CopyOf(image, known.Region, known.Tenant.Name) : null;
+
+    private static TenantMoveResource Describe(FederationImage image, MovedTenant known, MeasureAnswer? answer)
+    {
+        var move = Describe(known, answer);
+        return TakenOver(image, known) is not { } copy ? move : move with
+        {
+            State = "switching",
+            Problem = answer?.OldCopies.FirstOrDefault(one => one.Number == copy.Number)?.Text ?? Silence(known, answer),
+        };
     }
 
     /// <param name="answer">Null if the region was not asked.</param>

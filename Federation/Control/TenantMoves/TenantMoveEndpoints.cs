@@ -14,9 +14,14 @@ internal static class TenantMoveEndpoints
         var (moves, json) = (options.Control.TenantMoveAdmin, TenantMoveJson.Default);
         app.MapMethods("/v1/tenant-moves", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
             Results.Json(await moves.ListAsync(tenant, cancel).ConfigureAwait(false), json.TenantMoveList)).Produces<TenantMoveList>().For(Scope.Federation);
-        app.MapPost("/v1/tenants/{tenant}/moves", async (string tenant, MoveTenantBody body, CancellationToken cancel) => Results.Json(
-            await moves.BeginAsync(tenant, body, cancel).ConfigureAwait(false), json.TenantMoveResource, statusCode: body.DryRun ? StatusCodes.Status200OK : StatusCodes.Status201Created))
-            .Produces<TenantMoveResource>(StatusCodes.Status201Created).Produces<TenantMoveResource>().For(Scope.Federation);
+        app.MapPost("/v1/tenants/{tenant}/moves", async (string tenant, MoveTenantBody body, CancellationToken cancel) =>
+        {
+            var move = await moves.BeginAsync(tenant, body, cancel).ConfigureAwait(false);
+            var status = body.DryRun ? StatusCodes.Status200OK
+                : body.TakeOver is true && move.State != "done" ? StatusCodes.Status202Accepted
+                : StatusCodes.Status201Created;
+            return Results.Json(move, json.TenantMoveResource, statusCode: status);
+        }).ProducesChange<TenantMoveResource>(isCreated: true).Produces<TenantMoveResource>().For(Scope.Federation);
         app.MapDelete("/v1/tenants/{tenant}/moves", async (string tenant, string? cluster, CancellationToken cancel) =>
             Results.Json(await moves.CancelAsync(tenant, cluster, cancel).ConfigureAwait(false), json.TenantMoveResource)).Produces<TenantMoveResource>().For(Scope.Federation);
         app.MapDelete("/v1/tenants/{tenant}/old-copies/{cluster}", async (

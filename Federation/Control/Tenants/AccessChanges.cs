@@ -37,7 +37,8 @@ internal sealed class AccessChanges(IFederationView ledger, ControlOptions optio
         return result;
     }
 
-    private async Task<IEnumerable<string>> UnconfirmedAsync(RegionId region, long version, CancellationToken cancel)
+    /// <summary>Returns the region's processes that have not confirmed a version of the ledger, or the region if it is silent.</summary>
+    public async Task<IEnumerable<string>> UnconfirmedAsync(RegionId region, long version, CancellationToken cancel)
     {
         try
         {

@@ -38,6 +38,15 @@ public sealed class ControlApiTests
     }
 
     [Fact]
+    public async Task An_unfinished_take_over_ends_with_code_8_and_its_reason()
+    {
+        const string answer = """{"tenant":"acme","region":"eu","from":"eu-2","to":"eu","state":"switching","number":7,"problem":"late"}""";
+        await using var server = await Fed.ServerAsync(202, Json, answer);
+        var run = await Fed.RunAsync("tenant", "move", "acme", "--to-cluster", "eu", "--take-over", "--url", $"{server.Url}");
+        Assert.Equal((8, "fed: late\n"), (run.Code, run.Errors));
+    }
+
+    [Fact]
     public async Task Another_server_at_the_address_is_recognized()
     {
         await using var server = await Fed.ServerAsync(404, "text/html", "<html>");

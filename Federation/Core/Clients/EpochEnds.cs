@@ -25,6 +25,14 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     private bool HasOnlyOwnEpochs => topic.LastFailover > 0 && !topic.IsOnKafka(region)
         && (!HasGotClients(region) || !(routing.IsAfterLoss || topic.IsRebuilt || topic.KafkaReplicas.Any(one => TakesPart(one.Region))));
 
+    /// <summary>
+    /// Whether the region has kept its consumers and all its records. Its gateways then add nothing to epochs, and cannot use
+    /// <see cref="FailoverEpochs"/>. So the ledger would send the consumers back to the failover at each change of a leader.
+    /// </summary>
+    private bool IsUnaffected => !TakesPart(region) && !topic.IsCutDue(region)
+        && topic.Move is not { IsFailover: true } && topic.LastMove?.From != region
+        && !topic.Forks.Any(fork => fork.Region == region && fork.FencingEpoch >= topic.LastFailover && fork.Ranges.Count > 0);
+
     /// <summary>After a loss, nothing has waited for the mirrors.</summary>
     private bool MayLag => routing is { IsRecent: true, IsAfterLoss: true } && (topic.Home != region || topic.IsCutDue(region));
 
@@ -58,7 +66,7 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     private long? FromLedger(int partition, int asked, int found) =>
         !ClientEpochs.HasForeignEpochs(topic) || HasOnlyOwnEpochs ? null
         : FailoverEpochs.Includes(asked) && asked >= FailoverEpochs.Of(topic, region) ? NotTruncated
-        : !routing.IsRecent ? null
+        : !routing.IsRecent || IsUnaffected ? null
         : routing.IsAfterLoss ? AfterLoss(partition, asked, found)
         : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked, asked)
         : NotTruncated;

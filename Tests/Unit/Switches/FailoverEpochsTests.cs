@@ -65,6 +65,30 @@ public sealed class FailoverEpochsTests
         Assert.Equal(7, EndOf(read, Ap));
     }
 
+    /// <summary>A consumer at offset 13 checks its position after an election, while the clients of eu arrive in us.</summary>
+    [Fact]
+    public void A_region_that_has_kept_its_records_and_got_no_clients_sends_no_consumer_back()
+    {
+        var routing = ClientRouting.None with { IsRecent = true, IsAfterLoss = true, Shifts = [new("us", _shift)] };
+        long EndIn(RegionId region, params TopicFork[] forks)
+        {
+            var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { Partition = 1, EndOffset = 13 };
+            var topic = Orders with { KafkaReplicas = [.. Orders.KafkaReplicas, new(Ap, Guid.NewGuid(), IsFilling: false)] };
+            new EpochEnds(routing, topic with { Forks = [.. forks] }, region).Correct(answer, asked: 0);
+            return answer.EndOffset;
+        }
+
+        Assert.Equal(7, EndIn(Ap));
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Ap, Orders.FencingEpoch));
+        Assert.Equal((13, 7), (EndIn(Ap), EndIn(Us)));
+        var fork = new TopicFork(Ap, Orders.LastFailover, "orders.fork", Ranges: []);
+        Assert.Equal((13, 7), (EndIn(Ap, fork), EndIn(Ap, fork with { Ranges = [new(1, 7, 9)] })));
+
+        // The former home may have lost its disks, with records that its consumers have read.
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, Orders.FencingEpoch));
+        Assert.Equal(7, EndIn(Eu));
+    }
+
     [Fact]
     public void A_group_stores_only_the_epochs_of_brokers()
     {

@@ -75,6 +75,9 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     /// <summary>Why this process receives no changes of the ledger at present; null while it receives them.</summary>
     public string? Trouble => _replica?.Status.Trouble ?? _trouble;
 
+    /// <summary>A stored copy may be outdated before the first attempt has failed. That needs no finding, but parts must know it.</summary>
+    string? IFederationView.Trouble => Trouble ?? (_isCurrent.Task.IsCompleted ? null : "the control node has not answered yet");
+
     /// <summary>The address of the control node while it does not answer, so that the ledger cannot be changed; null while it answers.</summary>
     public string? SilentNode => _trouble is not null && _isSilent ? _channel.Address.Authority : null;
 

@@ -63,6 +63,25 @@ public sealed class LedgerFollowerTests : IDisposable
         await Wait.UntilAsync(() => again.SilentNode is null);
     }
 
+    /// <summary>A gateway would otherwise serve clients that a failover has sent to their standby.</summary>
+    [Fact]
+    public async Task A_stored_copy_counts_as_outdated_until_the_control_node_has_answered()
+    {
+        using var store = OpenStore("eu");
+        await using var server = await ServeAsync(store, "eu");
+        await using (var follower = Follow(server.Url, "us"))
+        {
+            await follower.WaitForStateAsync(CancellationToken.None).WaitAsync(Limit);
+            await Wait.UntilAsync(() => ((IFederationView)follower).Trouble is null);
+        }
+
+        using var silent = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        await using var again = Follow(new Uri($"http://{silent.LocalEndpoint}"), "us");
+        Assert.Equal(["eu"], again.Image.Regions.Keys);
+        Assert.NotNull(((IFederationView)again).Trouble);
+    }
+
     [Fact]
     public async Task If_the_control_node_is_lost_a_followers_copy_becomes_the_ledger_and_the_lost_node_follows_it_later()
     {

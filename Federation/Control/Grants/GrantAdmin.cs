@@ -161,9 +161,7 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
         RegionId[] Waiting(FederationImage image) =>
             Array.FindAll(GrantResources.RegionsOf(image, grant), region => GrantResources.IsPaused(image, grant, region));
 
-        using var late = new CancellationTokenSource(options.Patience, options.Clock.Provider);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        await ledger.UntilAsync(image => Waiting(image) is [], both.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ledger.UntilOrLateAsync(image => Waiting(image) is [], options.Patience, options.Clock, cancel).ConfigureAwait(false);
         return Waiting(ledger.Image);
     }
 }

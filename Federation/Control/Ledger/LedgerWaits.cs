@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Hosting;
 
 namespace Federation.Control.Ledger;
 
@@ -22,5 +23,14 @@ public static class LedgerWaits
         {
             view.Changed -= OnChanged;
         }
+    }
+
+    /// <summary>Returns when the condition holds, the limit has passed, or the caller cancels. It throws in none of these cases.</summary>
+    internal static async Task UntilOrLateAsync(
+        this IFederationView view, Func<FederationImage, bool> condition, TimeSpan limit, Clock clock, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(limit, clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        await view.UntilAsync(condition, both.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -13,16 +13,14 @@ internal sealed class TakeOverWait(IFederationView ledger, ControlOptions option
 {
     /// <summary>The copy that a tenant is taking over; null if there is none.</summary>
     public static OldCopy? CopyOf(FederationImage image, RegionId region, string tenant) =>
-        image.MovesOf(region, tenant)?.OldCopies.FirstOrDefault(old => old.Cluster == image.PlacementOf(region, tenant));
+        image.OldCopyOn(image.ClusterOf(region, new(tenant)), tenant);
 
     /// <summary>Returns a sentence for each of these tenants whose take-over has not ended in time.</summary>
     public async Task<string[]> UnfinishedAsync(RegionId region, string[] tenants, CancellationToken cancel)
     {
         string[] Waiting(FederationImage image) => Array.FindAll(tenants, tenant => CopyOf(image, region, tenant) is not null);
 
-        using var late = new CancellationTokenSource(options.Patience, options.Clock.Provider);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        await ledger.UntilAsync(image => Waiting(image) is [], both.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ledger.UntilOrLateAsync(image => Waiting(image) is [], options.Patience, options.Clock, cancel).ConfigureAwait(false);
         return Array.ConvertAll(Waiting(ledger.Image), tenant =>
             $"the topics of tenant {tenant} may still refuse writes. {region} keeps trying, and `fed tenant moves` shows when it is done");
     }

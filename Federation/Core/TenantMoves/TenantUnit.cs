@@ -21,7 +21,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
-    // Fetches that wait at the brokers return within the clients' default for fetch.max.wait.ms.
+    // Older gateways still answer the fetches that wait at the brokers. These return within the clients' default for fetch.max.wait.ms.
     private static readonly TimeSpan OpenFetches = TimeSpan.FromMilliseconds(600);
 
     private readonly ProducerCopies _producers = new(run);

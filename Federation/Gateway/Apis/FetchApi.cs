@@ -146,6 +146,10 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             .Select(topic => (r.Names.TopicToTenant(topic.Name), r.Translation.IdToTenant(topic.Id))),
     ];
 
+    /// <summary>A fetch can wait at a broker for long. Meanwhile, a switch or a move may pause reads, or a grant may end.</summary>
+    private static bool WithholdsRecords(GatewayRequest r) =>
+        LeaveStep.PausesReads(r) || r.Connection.Moves.AreReadsPaused || r.HaveGrantsChanged;
+
     private async ValueTask<Answer> ServeWholeAsync(GatewayRequest r, FetchRequest request)
     {
         var reply = r.Connection.AnyBroker() is { } broker ? await r.FetchAsync(broker, request).ConfigureAwait(false) : null;
@@ -162,7 +166,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             throw;
         }
 
-        return r.Write(LeaveStep.PausesReads(r) || r.HaveGrantsChanged ? Nothing() : response, reply is null ? [] : [reply]);
+        return r.Write(WithholdsRecords(r) ? Nothing() : response, reply is null ? [] : [reply]);
     }
 
     private async ValueTask<Answer> GatherAsync(GatewayRequest r, FetchRequest request)
@@ -206,6 +210,6 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             throw;
         }
 
-        return r.Write(LeaveStep.PausesReads(r) || r.HaveGrantsChanged ? Nothing() : response, [.. replies]);
+        return r.Write(WithholdsRecords(r) ? Nothing() : response, [.. replies]);
     }
 }

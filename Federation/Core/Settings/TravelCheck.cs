@@ -24,7 +24,7 @@ internal enum DifferenceEffect
     /// <summary>The move is refused, unless the operator accepts that clients wait.</summary>
     BlocksGroup,
 
-    /// <summary>Clients have chosen both values, so the move goes on.</summary>
+    /// <summary>A group may have a dead-letter topic in each region, so the move goes on.</summary>
     Chosen,
 }
 
@@ -158,7 +158,10 @@ internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(Federate
                 }
                 else if (there != value)
                 {
-                    Differences.Add((topic, DifferenceEffect.Chosen, $"group {group} has {name}={value}, but {there} in {to}"));
+                    // A region that was down has missed the changes of that time.
+                    var text = $"group {group} has {name}={value}, but {there} in {to}";
+                    Differences.Add(name == DeadLetter.TopicSetting ? (topic, DifferenceEffect.Chosen, text)
+                        : (topic, DifferenceEffect.NotCopied, $"{text}. Set the value that you want in both regions"));
                 }
             }
         }

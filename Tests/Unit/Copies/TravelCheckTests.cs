@@ -5,6 +5,8 @@ using Federation.Core.Settings;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
+using Protocol.Wire.Records;
+using Tests.Unit.Homes;
 using Tests.Unit.Verification;
 
 namespace Tests.Unit.Copies;
@@ -13,6 +15,7 @@ namespace Tests.Unit.Copies;
 public sealed class TravelCheckTests
 {
     private static readonly RegionId Us = new("us");
+    private static readonly ReadingGroup Reader = new("demo.g", HasMembers: false, ["demo.orders"]);
 
     [Theory]
     [InlineData("-1", "-1", 0, null)]
@@ -48,6 +51,24 @@ public sealed class TravelCheckTests
 
         Assert.Equal((true, null, expected is null ? 0 : 1), (machine.IsIdle, machine.Failure, check.Differences.Count));
         Assert.All(check.Differences, one => Assert.Contains(expected!, one.Text, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("share.isolation.level", true)]
+    [InlineData(DeadLetter.TopicSetting, false)]
+    public void Only_the_dead_letter_topic_of_a_group_may_differ_in_a_planned_move(string name, bool refuses)
+    {
+        RegionSettings In(string region) =>
+            new([region], [new("demo.g", name, region)], new() { ["demo.orders"] = new(HomeDefaults.Standard) }, [Reader]);
+
+        var (ledger, driver) = (new OrdersLedger(), new MachineDriver(Us));
+        var check = new TravelCheck(driver.Machine, [(ledger.Orders, Us)]);
+        driver.Machine.Start([check.Run()]);
+        driver.Run(ledger, seconds: 1, call => In(((ReadRegionSettings)call).Region.Name));
+
+        var (_, effect, text) = Assert.Single(check.Differences);
+        Assert.Equal(refuses ? DifferenceEffect.NotCopied : DifferenceEffect.Chosen, effect);
+        Assert.StartsWith($"group demo.g has {name}=eu, but us in us", text, StringComparison.Ordinal);
     }
 
     [Theory]

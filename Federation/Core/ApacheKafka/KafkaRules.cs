@@ -31,18 +31,6 @@ public static class KafkaRules
         topic.Forks.LastOrDefault(fork => fork.Region == region && fork is { InTopic: not null, State: not ForkState.Discarded }
             && (fork.Missing.Count == 0 || topic.CutOf(region)?.FencingEpoch == fork.FencingEpoch));
 
-    /// <summary>Whether a region has a mirror of the topic, and has it on Kafka.</summary>
-    internal static bool IsKafkaMirrorIn(this FederatedTopic topic, RegionId region) =>
-        topic.IsOnKafka(region) && topic.Mirrors.Contains(region);
-
-    /// <summary>
-    /// Whether gateways hide what Kafka has under the name of a region's replica. A new mirror has empty records until it has reached its
-    /// home's log start. And an old disk can bring a deleted topic back, whose records consumers would take for those of the mirror.
-    /// </summary>
-    /// <param name="found">The id that Kafka has for the name; zero for none.</param>
-    internal static bool IsHiddenIn(this FederatedTopic topic, RegionId region, Guid found) => topic.KafkaReplicaIn(region) is { } replica
-        && (replica.IsFilling || (found != Guid.Empty && found != replica.TopicId && topic.Mirrors.Contains(region)));
-
     /// <summary>The home's replica is replaced only while it copies its records back.</summary>
     internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.NoteKafkaReplica note)
     {

@@ -46,7 +46,8 @@ public static class MissingTopicChecks
 
         // Mirrors have the records of the lost topic. They could never match another topic of the same name.
         : $"{topic.Home} has another topic with this name than the control ledger: id {present}, not {made}. It may be in use. {RepairRules.HowToAdopt(topic)}"
-            + (topic.Replicas().IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, save the other one's records with a consumer in {topic.Home}, "
+            + (topic.Replicas().IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, "
+                + $"save the other one's records with a consumer at the brokers of {topic.Home}, "
                 + $"and then delete it on that cluster alone. {CopiesBack(topic)}");
 
     /// <summary>Why a new topic does not take the one that its home's cluster has under its name.</summary>

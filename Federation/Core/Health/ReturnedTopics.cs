@@ -24,6 +24,6 @@ internal static class ReturnedTopics
         select FindingKind.TopicReturned.About(
             FindingSubject.Topic(deleted.Name),
             $"{deleted.Name} was deleted in all regions, but {region} has it again: an old disk may have brought it back",
-            successor is null ? null : $"Save new records with a consumer in {region}, and delete the topic on that cluster alone. "
-                + "`fed topic delete` would delete the newer topic with its name.");
+            successor is null ? null : $"Save new records with a consumer at the brokers of {region}, "
+                + "and delete the topic on that cluster alone. `fed topic delete` would delete the newer topic with its name.");
 }

@@ -1,5 +1,5 @@
-using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
+using Federation.Core.Removal;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Protocol.Transport;
@@ -84,7 +84,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             r.Translation.Filter.Metadata(answer);
         }
 
-        HideMirrors(r, answer);
+        HideTopics(r, answer);
         r.ToTenant(answer);
         AddStandbys(r, answer);
         if (internals is not null)
@@ -122,12 +122,12 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
     }
 
     /// <summary>An attached topic may be a copy with its own id, which <see cref="AttachedTopics.IsOther"/> checks.</summary>
-    private static void HideMirrors(GatewayRequest r, MetadataResponse answer)
+    private static void HideTopics(GatewayRequest r, MetadataResponse answer)
     {
         foreach (var topic in answer.Topics)
         {
-            var known = r.Connection.Image?.Topics.GetValueOrDefault(topic.Name ?? "");
-            if (known?.IsHiddenIn(r.Tenant.View.Region, r.Attached.ByClusterName(topic.Name!) is null ? topic.TopicId : Guid.Empty) == true)
+            if (r.Connection.Image is { } image && image.Topics.GetValueOrDefault(topic.Name ?? "") is { } known
+                && image.Hides(known, r.Tenant.View.Region, r.Attached.ByClusterName(topic.Name!) is null ? topic.TopicId : Guid.Empty))
             {
                 (topic.ErrorCode, topic.Partitions) = ((short)ErrorCode.LeaderNotAvailable, []);
             }
@@ -135,16 +135,16 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
     }
 
     private static ValueTask<UpstreamReply<MetadataResponse>?> AskClusterAsync(GatewayRequest r, MetadataRequest request, bool isAll) =>
-        r.Version < FirstWithIds && AsksForKafkaMirror(r, request, isAll) ? AskInVersionAsync(r, request, isAll, FirstWithIds)
+        r.Version < FirstWithIds && NeedsIds(r, request, isAll) ? AskInVersionAsync(r, request, isAll, FirstWithIds)
         : r.Version < FirstWithoutCreation && !request.AllowAutoTopicCreation ? AskInVersionAsync(r, request, isAll, FirstWithoutCreation)
         : AskAsync(r, r.Connection.AnyBroker(), request);
 
-    private static bool AsksForKafkaMirror(GatewayRequest r, MetadataRequest request, bool isAll)
+    private static bool NeedsIds(GatewayRequest r, MetadataRequest request, bool isAll)
     {
         var (image, region) = (r.Connection.Image ?? FederationImage.Empty, r.Tenant.View.Region);
         var topics = isAll ? image.TopicsOf(r.Tenant.Names.Tenant)
             : request.Topics!.Select(topic => image.Topics.GetValueOrDefault(r.Names.TopicToCluster(topic.Name ?? "")));
-        return topics.Any(topic => topic?.IsKafkaMirrorIn(region) == true);
+        return topics.Any(topic => topic is not null && image.MayHide(topic, region));
     }
 
     /// <summary>

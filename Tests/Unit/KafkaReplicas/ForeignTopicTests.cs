@@ -41,18 +41,6 @@ public sealed class ForeignTopicTests
     }
 
     [Fact]
-    public void Gateways_hide_a_filling_mirror_and_another_topic_under_its_name()
-    {
-        var (eu, id, other) = (_machine.Region, Guid.NewGuid(), Guid.NewGuid());
-        var mirrored = Orders.WithKafkaReplica(eu, new(eu, id, IsFilling: false));
-        Assert.True(mirrored.IsHiddenIn(eu, other));
-        Assert.True(Orders.WithKafkaReplica(eu, new(eu, id, IsFilling: true)).IsHiddenIn(eu, id));
-        Assert.False(mirrored.IsHiddenIn(eu, id));
-        Assert.False(mirrored.IsHiddenIn(eu, Guid.Empty));
-        Assert.False((mirrored with { Mirrors = [] }).IsHiddenIn(eu, other));
-    }
-
-    [Fact]
     public void A_mirror_loses_its_mark_when_it_gets_its_settings()
     {
         var topic = new KafkaTopic(Orders.ClusterName);

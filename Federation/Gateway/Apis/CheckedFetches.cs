@@ -1,5 +1,5 @@
-using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
+using Federation.Core.Removal;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Kernel;
@@ -11,10 +11,10 @@ using Reply = Federation.Gateway.Connections.UpstreamReply<Protocol.Wire.Message
 namespace Federation.Gateway.Apis;
 
 /// <summary>
-/// Sends fetches to a broker. A fetch by name does not notice that an old disk has put a deleted topic in the place of a mirror on Apache
-/// Kafka. That takes a restart of the broker, so the gateway asks for the topic's id once on each connection.
+/// Sends fetches to a broker. A fetch by name does not notice that an old disk has put a deleted topic in the place of its successor.
+/// That takes a restart of the broker, so the gateway asks for the topic's id once on each connection.
 /// </summary>
-internal static class MirrorFetches
+internal static class CheckedFetches
 {
     private const short FirstWithIds = 13;
 
@@ -28,15 +28,15 @@ internal static class MirrorFetches
     private static async ValueTask<Reply?> CheckAsync(GatewayRequest r, UpstreamBroker broker, ValueTask<Reply?> answer)
     {
         var reply = await answer.ConfigureAwait(false);
-        var mirrors = reply?.Message.Responses.Select(topic => MirrorOf(r, topic.Topic)).OfType<FederatedTopic>().ToList();
-        if (mirrors is not [_, ..])
+        var topics = reply?.Message.Responses.Select(topic => ToCheck(r, topic.Topic)).OfType<FederatedTopic>().ToList();
+        if (topics is not [_, ..])
         {
             return reply;
         }
 
         try
         {
-            var hidden = await FindHiddenAsync(r, broker, mirrors).ConfigureAwait(false);
+            var hidden = await FindHiddenAsync(r, broker, topics).ConfigureAwait(false);
             foreach (var topic in reply!.Message.Responses.Where(topic => hidden.Contains(topic.Topic)))
             {
                 topic.Partitions = topic.Partitions.ConvertAll(static partition => new FetchResponse.FetchableTopicResponse.PartitionData
@@ -57,14 +57,14 @@ internal static class MirrorFetches
         }
     }
 
-    private static FederatedTopic? MirrorOf(GatewayRequest r, string name) =>
-        r.Connection.Image?.Topics.GetValueOrDefault(name) is { } topic && topic.IsKafkaMirrorIn(r.Tenant.View.Region)
+    private static FederatedTopic? ToCheck(GatewayRequest r, string name) =>
+        r.Connection.Image is { } image && image.Topics.GetValueOrDefault(name) is { } topic && image.MayHide(topic, r.Tenant.View.Region)
         && r.Attached.ByClusterName(name) is null ? topic : null;
 
-    private static async ValueTask<List<string>> FindHiddenAsync(GatewayRequest r, UpstreamBroker broker, List<FederatedTopic> mirrors)
+    private static async ValueTask<List<string>> FindHiddenAsync(GatewayRequest r, UpstreamBroker broker, List<FederatedTopic> topics)
     {
         var (region, seen) = (r.Tenant.View.Region, r.Connection.Link(broker).SeenTopics);
-        var due = mirrors.FindAll(topic => !seen.ContainsKey(topic.IdIn(region)!.Value));
+        var due = topics.FindAll(topic => !seen.ContainsKey(topic.IdIn(region)!.Value));
         if (due.Count == 0)
         {
             return [];
@@ -77,7 +77,7 @@ internal static class MirrorFetches
         foreach (var topic in due)
         {
             var id = found[topic.ClusterName].FirstOrDefault();
-            if (reply is null || topic.IsHiddenIn(region, id))
+            if (reply is null || r.Connection.Image!.Hides(topic, region, id))
             {
                 hidden.Add(topic.ClusterName);
             }

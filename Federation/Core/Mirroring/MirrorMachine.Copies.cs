@@ -117,10 +117,12 @@ public sealed partial class MirrorMachine
 
         if (opened.Error != ErrorCode.None)
         {
+            topic.IsCopyMissing |= opened.Error == ErrorCode.ReplicaNotAvailable;
             FailTopic(topic, opened.Error, opened.Text, now, outbox);
             return;
         }
 
+        topic.IsCopyMissing = false;
         if (topic.IsStandstillTold)
         {
             outbox.Add(new MirrorEffect.Log($"the mirror of {topic.Name} from {source} has resumed", IsTrouble: false));

@@ -46,12 +46,13 @@ public sealed partial class MirrorMachine
                     lagMs = Math.Max(lagMs, (long)(now.Monotonic - stalled).TotalMilliseconds);
                 }
 
+                var copyEnd = topic.IsCopyMissing ? -1 : partition?.EffectiveEnd ?? -1;
                 all.Add(new(
-                    topic.Name, i, source.Name, region.Name, StateOf(topic, partition, lagMs), partition?.SourceEnd ?? -1, partition?.EffectiveEnd ?? -1, lagMs,
+                    topic.Name, i, source.Name, region.Name, StateOf(topic, partition, lagMs), partition?.SourceEnd ?? -1, copyEnd, lagMs,
                     topic.Error ?? partition?.Error ?? (_link == LinkPhase.Open ? null : _linkError))
                 {
                     SilentMs = partition?.SourceEnd >= 0 ? silentMs : -1, Fault = FaultOf(topic, partition),
-                    IsFilling = partition?.IsFilling ?? true,
+                    IsFilling = topic.IsCopyMissing || (partition?.IsFilling ?? true),
                 });
             }
         }

@@ -41,6 +41,9 @@ internal sealed class MirroredTopic(FederatedTopic target)
     /// <summary>The kind of <see cref="Error"/>, while there is one.</summary>
     public MirrorFault Fault { get; set; }
 
+    /// <summary>Apache Kafka has not shown the mirror's topic since it last lacked it, so the known end offsets do not count.</summary>
+    public bool IsCopyMissing { get; set; }
+
     /// <summary>When the first of the <see cref="Failures"/> was; null when there is none.</summary>
     public Instant? FailingSince { get; set; }
 

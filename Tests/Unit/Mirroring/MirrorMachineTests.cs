@@ -231,6 +231,16 @@ public class MirrorMachineTests
     }
 
     [Fact]
+    public void A_mirror_whose_topic_is_gone_reports_no_end_until_it_is_opened_again()
+    {
+        Assert.Equal(30, _mirror.Follow(copyEnd: 30).Beat(30).Status().CopyLogEnd);
+        _mirror.Describe(partitions: 2).Opened(error: ErrorCode.ReplicaNotAvailable);
+        Assert.Equal((-1, -1, true), (_mirror.Status().CopyLogEnd, _mirror.Status().LagRecords, _mirror.Status().IsFilling));
+        _mirror.Wait(TimeSpan.FromSeconds(1)).Describe(partitions: 2).Opened(copyEnd: 0, partitions: 2);
+        Assert.Equal(0, _mirror.Status().CopyLogEnd);
+    }
+
+    [Fact]
     public void A_topic_of_the_same_name_is_never_overwritten()
     {
         _mirror.Declare().Step(new MirrorInput.StreamOpened(_mirror.Stream)).Describe().Opened(error: ErrorCode.TopicAlreadyExists);

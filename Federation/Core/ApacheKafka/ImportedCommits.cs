@@ -64,6 +64,9 @@ public sealed class ImportedCommits
     /// <summary>Whether a later commit has been noted since this one was decided.</summary>
     internal bool IsReplaced(GroupCommit decided) => StoredFor(decided)?.Order.IsAfter(decided.Order) == true;
 
+    /// <summary>Whether the group lacks something until a decision is stored. A later time for the same offset can wait.</summary>
+    internal bool ChangesOffset(GroupCommit? decided) => decided is not null && StoredFor(decided)?.Offset != decided.Offset;
+
     /// <summary>Whether a commit is from before a failover, and the group has read the new home's records since.</summary>
     /// <param name="highest">See <see cref="CommitRules.HighestOffset"/>.</param>
     internal bool IsOvertaken(GroupCommit commit, long highest) => StoredFor(commit)?.Offset > highest;

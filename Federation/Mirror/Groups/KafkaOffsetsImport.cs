@@ -182,6 +182,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     private async Task<IEnumerable<GroupCommit>> ImportAsync(IGrouping<string, GroupCommit> group, Dictionary<(string, int), long> ends)
     {
         List<(GroupCommit Commit, GroupCommit? Store, bool IsPending)> decided;
+        bool changesOffsets;
         lock (_gate)
         {
             decided =
@@ -191,10 +192,11 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
                    let decision = _stored.Decide(commit, ends.GetValueOrDefault((commit.Topic, commit.Partition), -1))
                    select (commit, decision.Store, decision.IsPending),
             ];
+            changesOffsets = decided.Exists(one => _stored.ChangesOffset(one.Store));
         }
 
         var error = await CommitAsync(group.Key, [.. decided.Select(static one => one.Store).OfType<GroupCommit>()]).ConfigureAwait(false);
-        if (error == ErrorCode.UnknownMemberId)
+        if (error == ErrorCode.UnknownMemberId && changesOffsets)
         {
             _options.OffsetProblems.ReportMembers(group.Key, $"{_cluster.Cluster}", _options.Clock.Monotonic);
         }

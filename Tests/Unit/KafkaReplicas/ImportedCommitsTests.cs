@@ -91,6 +91,16 @@ public sealed class ImportedCommitsTests
     }
 
     [Fact]
+    public void A_group_that_has_committed_while_a_copy_waited_lacks_no_offset()
+    {
+        var (commits, waiting) = (new ImportedCommits(), Commit with { Offset = 41, CommittedMs = 9_000, ReceivedAt = new(20) });
+        commits.Note(Commit, madeAfter: new(10));
+        Assert.True(commits.ChangesOffset(commits.Decide(waiting, end: 60).Store));
+        commits.Note(Commit, madeAfter: new(30));
+        Assert.False(commits.ChangesOffset(commits.Decide(waiting, end: 60).Store));
+    }
+
+    [Fact]
     public void The_metadata_carries_the_original_time()
     {
         Assert.Equal(("own;text", 1_000), ImportedCommits.Read(ImportedCommits.MetadataOf(Commit)));

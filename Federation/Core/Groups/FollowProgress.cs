@@ -76,6 +76,20 @@ public sealed class FollowProgress
         return isFirst;
     }
 
+    /// <summary>Whether the other region reads a partition from its start again, because it has lost commits that it had sent.</summary>
+    internal bool GoesBack(int partition, ReadPosition position) => position.Offset < _positions.GetValueOrDefault(partition).Offset;
+
+    /// <summary>
+    /// After the other region has lost commits, drops those that wait for records. It may have lost these records too, and a group would
+    /// skip the ones that get their offsets. The topics count as new, so the region sends the commits that it still has.
+    /// </summary>
+    internal void DropWaiting(PendingCommits pending)
+    {
+        var topics = pending.Take(int.MaxValue, static commit => commit.IsStored).SelectMany(static group => group)
+            .Select(static commit => commit.Topic).ToHashSet();
+        Forget(key => topics.Contains(key) || (topics.Count > 0 && OffsetRoutes.IsOfReader(key)));
+    }
+
     /// <summary>All commits before this position were received.</summary>
     public void Advance(int partition, ReadPosition position)
     {

@@ -142,6 +142,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             if (!progress.Continues(Guid.TryParse(message.LogId, out var logId) ? logId : Guid.Empty))
             {
                 _options.Logger.LogInformation("{Region} has another __consumer_offsets than before; all committed offsets are copied again", _source);
+                progress.DropWaiting(_pending);
                 return;
             }
 
@@ -236,6 +237,11 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         {
             _pending.Add(OffsetsMessages.Read(commit) with { ReceivedAt = now });
             progress.HasNewCommits = true;
+        }
+
+        if (message.Positions.Any(position => progress.GoesBack((int)position.Partition, OffsetsMessages.Read(position))))
+        {
+            progress.DropWaiting(_pending);
         }
 
         foreach (var position in message.Positions)

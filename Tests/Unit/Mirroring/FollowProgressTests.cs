@@ -10,6 +10,23 @@ public class FollowProgressTests
     private Instant _now = new(TimeSpan.TicksPerDay);
 
     [Fact]
+    public void A_commit_that_waits_for_records_is_asked_for_again_when_its_region_has_lost_commits()
+    {
+        string[] topics = ["demo.orders", "demo.events"];
+        var (progress, pending) = (new FollowProgress(Guid.NewGuid(), [new(0, new(40, 0))], topics), new PendingCommits());
+        var untried = new GroupCommit("demo.billing", "demo.events", 0, Offset: 89, LeaderEpoch: 0, "", CommittedMs: 1_000);
+        pending.Add(untried);
+        pending.Add(untried with { Topic = "demo.orders", IsStored = true });
+        Assert.False(progress.GoesBack(0, new(40, 0)));
+        Assert.False(progress.GoesBack(1, new(0, 0)));
+        Assert.True(progress.GoesBack(0, new(0, 0)));
+
+        progress.DropWaiting(pending);
+        Assert.Equal([untried], Assert.Single(pending.Take(10)));
+        Assert.Equal(["demo.orders"], progress.FindNewTopics(topics));
+    }
+
+    [Fact]
     public void Positions_are_saved_once_the_commits_before_them_are_imported()
     {
         var progress = new FollowProgress(Log, [], []);

@@ -33,8 +33,12 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
         && topic.Move is not { IsFailover: true } && topic.LastMove?.From != region
         && !topic.Forks.Any(fork => fork.Region == region && fork.FencingEpoch >= topic.LastFailover && fork.Ranges.Count > 0);
 
-    /// <summary>After a loss, nothing has waited for the mirrors.</summary>
-    private bool MayLag => routing is { IsRecent: true, IsAfterLoss: true } && (topic.Home != region || topic.IsCutDue(region));
+    /// <summary>
+    /// After a loss, nothing has waited for the mirrors. But if no consumer has come, an epoch that Apache Kafka lacks is from the tenant's
+    /// former cluster, and will never arrive.
+    /// </summary>
+    private bool MayLag => routing is { IsRecent: true, IsAfterLoss: true } && (topic.Home != region || topic.IsCutDue(region))
+        && !(topic.IsOnKafka(region) && IsUnaffected);
 
     /// <summary>The epoch to ask the region's cluster about. One that may be from Apache Kafka can have ended long ago here.</summary>
     public int ToCluster(int partition, int asked) =>

@@ -90,6 +90,18 @@ public sealed class FailoverEpochsTests
     }
 
     [Fact]
+    public void A_consumer_whose_tenant_has_moved_to_Apache_Kafka_does_not_wait_for_its_former_epoch()
+    {
+        var routing = ClientRouting.None with { IsRecent = true, IsAfterLoss = true, Shifts = [new("us", _shift)] };
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Ap, Orders.FencingEpoch));
+        var topic = Orders with { KafkaReplicas = [.. Orders.KafkaReplicas, new(Ap, Guid.NewGuid(), IsFilling: false)] };
+        var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { LeaderEpoch = -1, EndOffset = -1 };
+
+        Assert.False(new EpochEnds(routing, topic, Ap).Correct(answer, asked: 5));
+        Assert.Equal(0, answer.ErrorCode);
+    }
+
+    [Fact]
     public void A_group_stores_only_the_epochs_of_brokers()
     {
         var own = HomeEpochs.FirstLeaderEpochOf(2);

@@ -95,6 +95,12 @@ internal sealed class ForkPoint(long expected, long end, bool isCompacted, bool 
         var next = Next!.Value;
         var isDeleted = Math.Max(own.From, home.From) > next;
         var isEqual = isDeleted || home.Batch is null ? isDeleted : own.HasRecordOf(home, isCompacted);
+        if (isEqual == false && own.Batch is null && home.Batch is not null)
+        {
+            // The offset is below the replica's end, so its batch is not committed yet.
+            throw new IOException($"there are no records at offset {next}");
+        }
+
         if (isEqual == false)
         {
             (DiffersFrom, _stepsBack) = (next, 0);

@@ -133,6 +133,13 @@ public sealed class ForkPointTests
     }
 
     [Fact]
+    public async Task Records_that_the_replica_has_not_committed_yet_are_no_difference()
+    {
+        var own = Each(offset => offset < 17 ? MemoryLog.Batch(offset, 1) : []);
+        await Assert.ThrowsAsync<IOException>(() => FindAsync(own, Each(_ => MemoryLog.Batch(0, 20)), End, byRecords: true));
+    }
+
+    [Fact]
     public async Task Deleted_records_count_as_equal() =>
         Assert.Equal(16, await FindAsync(Log(10, 0), Log(0, start: 16), End, byRecords: true));
 

@@ -1,6 +1,7 @@
 using Federation.Control.Ledger;
 using Federation.Control.Topics;
 using Federation.Core.Bundles;
+using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -33,8 +34,14 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
 
     /// <summary>Creates a bundle, adopts the topics that its home has, and waits until the mirrors have their records and their groups' offsets.</summary>
     /// <param name="topicsMustExist">Refuse a named topic that the home does not have, because its name may be misspelt.</param>
-    public Task<BundleOutcome> CreateAsync(FederationCommand.CreateBundle create, bool topicsMustExist, CancellationToken cancel) =>
-        ChangeAsync(create.Tenant, create.Name, [create], topicsMustExist ? create.Topics : [], cancel);
+    public async Task<BundleOutcome> CreateAsync(FederationCommand.CreateBundle create, bool topicsMustExist, CancellationToken cancel)
+    {
+        var required = topicsMustExist ? create.Topics : [];
+        var outcome = await ChangeAsync(create.Tenant, create.Name, [create], required, cancel).ConfigureAwait(false);
+        return outcome.Bundle is { } bundle && await WarnOfShareGroupsAsync(create, cancel).ConfigureAwait(false) is { } warning
+            ? outcome with { Bundle = bundle with { Warning = bundle.Warning is null ? warning : $"{warning}. And {bundle.Warning}" } }
+            : outcome;
+    }
 
     /// <summary>Changes a bundle, and waits until its regions have the change. If one part of it is refused, nothing is changed.</summary>
     public async Task<BundleOutcome> AlterAsync(string tenant, string name, AlterBundleBody body, FailoverMode? mode, bool topicsMustExist, CancellationToken cancel)
@@ -105,6 +112,18 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
 
         await control.BundleTopics.AdoptAsync(bundle, cancel).ConfigureAwait(false);
         return await CompleteAsync(before, tenant, name, cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>Null unless a region that answers has a share group with the bundle's prefix.</summary>
+    private async Task<string?> WarnOfShareGroupsAsync(FederationCommand.CreateBundle create, CancellationToken cancel)
+    {
+        var known = await control.Groups.ListAsync(create.Tenant, name: null, cancel).ConfigureAwait(false);
+        var share = Groups.GroupResources.NameOf(GroupType.Share);
+        var names = known.Groups.Where(group => group.Regions.Any(place => place.Details?.Type == share))
+            .Select(static group => group.Name).Where(name => name.StartsWith(create.Prefix, StringComparison.Ordinal)).ToList();
+        return names.Count == 0 ? null
+            : $"gateways now refuse the members of share groups with the bundle's prefix: {Core.TenantMoves.MovePlan.Named(names)}. "
+                + "Give them other ids, or delete the bundle";
     }
 
     /// <summary>A bundle needs a home that can become a mirror.</summary>

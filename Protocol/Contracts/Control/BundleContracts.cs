@@ -65,7 +65,7 @@ public sealed record BundleResource
     /// <summary>Why it is not ready.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>Why its failover is not atomic; absent if it is.</summary>
+    /// <summary>Why its failover is not atomic, and which share groups its creation has locked out; absent if neither applies.</summary>
     public string? Warning { get; init; }
 
     /// <summary>Its topics, also those at risk. The first one is its commit log.</summary>

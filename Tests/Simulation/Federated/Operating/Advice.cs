@@ -185,8 +185,9 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return await removals.DeleteAtBrokerAsync(cluster, [.. names.Append($"demo.{QueueWorker.DeadLetters}").Union(named)]);
         }
 
-        // Regions repair other diverged mirrors by themselves.
-        if (finding.Evidence.Contains("whose end the home on Apache Kafka does not have", StringComparison.Ordinal))
+        // Regions repair other diverged mirrors by themselves. And a failover can undo a deletion that a mirror has carried out.
+        if (finding.Evidence.Contains("whose end the home on Apache Kafka does not have", StringComparison.Ordinal)
+            || (finding.Code == "mirror-differs" && await removals.ExplainsAsync(finding)))
         {
             world.History.CopiedAgain.Add(finding.Region!);
             return await removals.DeleteAtBrokerAsync(world.ClusterIn(finding.Region!).Name, [finding.Subject.Name]);

@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.WriteGuards;
+using Protocol.Contracts.Control;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
@@ -9,6 +10,9 @@ namespace Tests.Simulation.Federated.Operating;
 /// <summary>The operator deletes records, a mirrored topic or a region, and brings the topic and the region back.</summary>
 internal sealed class Removals(World world, Fed fed)
 {
+    /// <summary>As <see cref="Round.DeletedBefore"/>, but for the whole run: a verification may come rounds later.</summary>
+    private readonly Dictionary<(Guid? TopicId, int Partition), long> _deletedBefore = [];
+
     private int _deletions;
 
     private TopicPlan Topic => world.Plan[Plan.DeletedTopic];
@@ -69,6 +73,8 @@ internal sealed class Removals(World world, Fed fed)
             var deleted = world.History.Writes.FindAll(one => one.Topic == Topic && one.Partition == partition && one.Offset < offset);
             world.Story.Tell($"the operator deletes the records of {Topic}-{partition} before {offset} in {client.Region}");
             round.DeletedBefore[partition] = Math.Max(round.DeletedBefore[partition], offset);
+            var log = (world.Find(Topic)?.HomeId, partition);
+            _deletedBefore[log] = Math.Max(_deletedBefore.GetValueOrDefault(log), offset);
             var request = new DeleteRecordsRequest { TimeoutMs = 5_000, Topics = [new() { Name = Topic.Name }] };
             request.Topics[0].Partitions.Add(new() { PartitionIndex = partition, Offset = offset });
             await client.CallAsync(request, 2, static (DeleteRecordsResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
@@ -79,6 +85,24 @@ internal sealed class Removals(World world, Fed fed)
         {
             return 1;
         }
+    }
+
+    /// <summary>Whether a finding says that a mirror lacks the start of a log, and the operator has asked to delete all of that.</summary>
+    public async Task<bool> ExplainsAsync(FindingResource finding)
+    {
+        foreach (var ((_, partition), before) in _deletedBefore.Where(one => one.Key.TopicId == world.Find(Topic)?.HomeId))
+        {
+            var home = world.HomeOf(Topic);
+            var starts = await Task.WhenAll(new[] { home, finding.Region! }.Select(
+                region => world.AskAsync(region, "list offsets", client => client.OffsetOfAsync(Topic.Name, partition, Reads.Earliest))));
+            var evidence = $"{Topic.ClusterName}-{partition} from {home}: {home} has records at offset {starts[0]} ";
+            if (starts[0] < starts[1] && starts[1] <= before && finding.Evidence.Contains(evidence, StringComparison.Ordinal))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Deletes the topic just after a group's commit, and tries to create another one with its name.</summary>

@@ -20,7 +20,7 @@ internal sealed class RecordChecks(World world, Round round)
             }
 
             var hasLostMarker = write.Transaction is not null && round.WasRemoved(write) && uncommitted.Has(write);
-            if (round.Destroyed.Contains(write.Id) || (hasLostMarker && !round.MayFork(write)))
+            if ((round.Destroyed.Contains(write.Id) && !IsReplacedInFork(write, inForks)) || (hasLostMarker && !round.MayFork(write)))
             {
                 RequireReport(write);
                 world.Story.Count("records excused: their last copy was on a lost disk");

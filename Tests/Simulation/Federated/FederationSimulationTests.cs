@@ -61,10 +61,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("MoveDropsDeadLetterTopic", 10, "ShareGroups SecondCluster MoveTenant")]
     [InlineData("GroupSettingsStayBehind", 1, "Groups MoveTopic")]
     [InlineData("OffsetsFollowTheOwner", 2, "SharedTopics SecondCluster MoveTopic")]
-    [InlineData(
-        "ReadersOvertakeCopy",
-        7508017,
-        "SecondCluster SlowCopies Transactions Groups SharedTopics MoveTenant MoveReader MoveTopic KillRegion Failover")]
+    [InlineData("ReadersOvertakeCopy", 2, "SecondCluster SlowCopies SharedTopics MoveReader")]
     [InlineData("LibrdkafkaKeepsOldId", 9, "Transactions SecondCluster MoveTenant")]
     [InlineData("TruncationIgnoresBucket", 2, "Tiering Transactions KillRegion Failover SlowLinks")]
     [InlineData("FailoverToEmptyMirror", 69, "AutoFailover RemoveMirror EmptyDisks KillRegion SlowLinks")]

@@ -67,8 +67,8 @@ public sealed class ImportedCommits
     /// <summary>Whether the group lacks something until a decision is stored. A later time for the same offset can wait.</summary>
     internal bool ChangesOffset(GroupCommit? decided) => decided is not null && StoredFor(decided)?.Offset != decided.Offset;
 
-    /// <summary>Whether a commit is from before a failover, and the group has read the new home's records since.</summary>
-    /// <param name="highest">See <see cref="CommitRules.HighestOffset"/>.</param>
+    /// <summary>Whether a commit is from before a change of the home, and the group has read further since.</summary>
+    /// <param name="highest">See <see cref="CommitRules.HighestReplaced"/>.</param>
     internal bool IsOvertaken(GroupCommit commit, long highest) => StoredFor(commit)?.Offset > highest;
 
     /// <summary>Whether a decision still holds. It does not if a client may have a commit that the log has not shown before.</summary>

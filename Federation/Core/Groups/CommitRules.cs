@@ -78,6 +78,19 @@ public static class CommitRules
         return start.IsEmpty ? long.MaxValue : start.ElementAtOrDefault(commit.Partition);
     }
 
+    /// <summary>
+    /// The highest stored offset that a commit may replace on Apache Kafka, which stores no fencing epochs. The former homes of a bundle
+    /// keep outdated offsets, and send them when the home's tenant moves to Kafka. They must not win because a clock was ahead.
+    /// </summary>
+    internal static long HighestReplaced(GroupCommit commit, FederationImage image, RegionId region)
+    {
+        // During a move from another region, the last commits are still arriving from there.
+        var isOfFormerHome = image.Topics.GetValueOrDefault(commit.Topic) is { } topic && topic.Home == region
+            && (topic.Move?.From ?? region) == region && commit.FencingEpoch > 0 && commit.FencingEpoch < topic.FencingEpoch
+            && image.BundleOf(topic)?.HasIdOnCluster(commit.Group) == true;
+        return Math.Min(HighestOffset(commit, image), isOfFormerHome ? commit.Offset : long.MaxValue);
+    }
+
     /// <summary>Whether a commit was made before an operator deleted its group. It may still be on its way between regions then.</summary>
     public static bool IsOfDeletedGroup(GroupCommit commit, FederationImage image) =>
         commit.CommittedMs > 0 && commit.CommittedMs <= Consumers.GroupRules.EntryOf(image, commit.Group).DeletedMs;

@@ -188,7 +188,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             decided =
             [
                 .. from commit in @group
-                   where !_stored.IsOvertaken(commit, CommitRules.HighestOffset(commit, _options.View.Image))
+                   where !_stored.IsOvertaken(commit, CommitRules.HighestReplaced(commit, _options.View.Image, _options.Region))
                    let decision = _stored.Decide(commit, ends.GetValueOrDefault((commit.Topic, commit.Partition), -1))
                    select (commit, decision.Store, decision.IsPending),
             ];

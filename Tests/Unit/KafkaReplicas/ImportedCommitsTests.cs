@@ -1,5 +1,7 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
+using Federation.Core.Homes;
+using Tests.Unit.Homes;
 
 namespace Tests.Unit.KafkaReplicas;
 
@@ -98,6 +100,20 @@ public sealed class ImportedCommitsTests
         Assert.True(commits.ChangesOffset(commits.Decide(waiting, end: 60).Store));
         commits.Note(Commit, madeAfter: new(30));
         Assert.False(commits.ChangesOffset(commits.Decide(waiting, end: 60).Store));
+    }
+
+    [Fact]
+    public void A_former_home_of_a_bundle_does_not_take_its_group_back_in_the_present_one()
+    {
+        var ledger = new OrdersLedger();
+        ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        var image = ledger.Image.WithTopic(ledger.Orders with { FencingEpoch = 3 });
+        var outdated = Commit with { Group = "demo.app-job", Offset = 38, FencingEpoch = 2 };
+        Assert.Equal(38, CommitRules.HighestReplaced(outdated, image, OrdersLedger.Eu));
+        Assert.Equal(long.MaxValue, CommitRules.HighestReplaced(outdated, image, OrdersLedger.Us));
+        Assert.All(
+            [outdated with { FencingEpoch = 3 }, outdated with { FencingEpoch = 0 }, outdated with { Group = "demo.billing" }],
+            other => Assert.Equal(long.MaxValue, CommitRules.HighestReplaced(other, image, OrdersLedger.Eu)));
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.WriteGuards;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -51,11 +52,12 @@ public static class RepairRules
     }
 
     /// <summary>
-    /// The further repair that a member of a bundle may need. Its bucket has brought back transactions that the commit log and the groups'
-    /// offsets have lost with the disk. Their input would be processed again, unless the bundle is cut.
+    /// The repair of a home whose bucket has brought back all that its mirrors have. It may have lost later records, which needs a report.
+    /// And a bundle has lost the offsets of the bucket's transactions. Their input would be processed again, unless the bundle is cut.
     /// </summary>
-    internal static FederationCommand? RepairOfMember(FederatedTopic topic, RegionId region, ReplicaState? own) =>
+    internal static FederationCommand? RepairAfterBucket(FederationImage image, FederatedTopic topic, RegionId region, ReplicaState? own) =>
         own is { HasContinued: true, Source: null } && own.FencingEpoch == topic.FencingEpoch && topic.Home == region && !topic.IsPromoting
+        && (!topic.Mirrors.IsEmpty || image.BundleOf(topic) is not null)
             ? Restore(topic, $"the disks of {region} had fewer records than its bucket") : null;
 
     /// <summary>The repair of a home whose old disk has all records, but lacks a change of the topic's settings.</summary>

@@ -182,9 +182,9 @@ public sealed class ReplicaChecks
         {
             var id = topic.HomeId!.Value;
             var own = round.Replicas.GetValueOrDefault(id);
-            var ofMember = _machine.Image.BundleOf(topic) is null ? null : RepairRules.RepairOfMember(topic, region, own);
+            var ofBucket = RepairRules.RepairAfterBucket(_machine.Image, topic, region, own);
             var ofSettings = RepairRules.RepairOfSettings(_machine.Image, topic, region, own);
-            if ((RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) ?? ofMember ?? ofSettings) is { } repair)
+            if ((RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) ?? ofBucket ?? ofSettings) is { } repair)
             {
                 _due[id] = (topic.FencingEpoch, topic.IsHandingOver, repair);
             }

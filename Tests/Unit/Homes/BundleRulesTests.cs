@@ -39,9 +39,9 @@ public sealed class BundleRulesTests
     {
         var orders = Image.Topics["acme.orders"];
         var own = new ReplicaState(orders.HomeId!.Value, Source: null, orders.FencingEpoch, [5]);
-        Assert.Null(RepairRules.RepairOfMember(orders, Eu, own));
+        Assert.Null(RepairRules.RepairAfterBucket(Image, orders, Eu, own));
 
-        _ledger.Do(RepairRules.RepairOfMember(orders, Eu, own with { HasContinued = true })!);
+        _ledger.Do(RepairRules.RepairAfterBucket(Image, orders, Eu, own with { HasContinued = true })!);
         Assert.All(Members, static member => Assert.True(member is { IsStartUnknown: true, Home.Name: "eu" }));
     }
 

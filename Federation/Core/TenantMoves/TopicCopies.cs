@@ -45,7 +45,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
             _trial = defaults.Result[0];
         }
 
-        var wanted = source.Topics.Values.Select(EntryOf).Select(WithSharedCopy).OfType<MovedTopic>()
+        var wanted = source.Topics.Values.Select(sample => WithSharedCopy(EntryOf(sample), target)).OfType<MovedTopic>()
             .Select(entry => WithReplaced(entry, source.Topics[entry.Name]))
             .ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
         var outdated = run.Move.Topics.Values.Where(topic => wanted.TryGetValue(topic.Name, out var same)
@@ -188,15 +188,19 @@ internal sealed class TopicCopies(MoveRun run, long number)
     private MovedTopic WithReplaced(MovedTopic entry, SampledTopic sample) => run.IsToKafka && !entry.IsMirror
         ? entry with { Replaced = KafkaSettings.ReplacedIn(DefaultsOf(sample).SetItems(sample.Settings)) } : entry;
 
-    /// <summary>If the target has the topic for its readers, the move waits until that copy follows the source.</summary>
-    private MovedTopic? WithSharedCopy(MovedTopic? entry)
+    /// <summary>
+    /// If the target has the topic for its readers, the move waits until that copy follows the source. It also gives up one that Apache
+    /// Kafka has lost, because <see cref="CopyKeeper"/> does not create a copy again while it is in a move.
+    /// </summary>
+    internal MovedTopic? WithSharedCopy(MovedTopic? entry, ClusterTopics target)
     {
         if (entry is null || run.SharedCopyOf(entry.Name) is not { } copy)
         {
             return entry;
         }
 
-        var isUsable = copy.State == SharedCopyState.Ready && run.Machine.Image.IsCurrent(copy, Region);
+        var isUsable = copy.State == SharedCopyState.Ready && run.Machine.Image.IsCurrent(copy, Region)
+            && (!copy.IsOnKafka || target.Topics.GetValueOrDefault(entry.Name)?.Id == copy.KafkaId);
         return isUsable ? entry with { KafkaId = copy.KafkaId } : null;
     }
 

@@ -52,6 +52,20 @@ public sealed class SharedCopyRulesTests
     }
 
     [Fact]
+    public void The_owners_move_does_not_hold_a_copy_that_its_cluster_has_lost()
+    {
+        var driver = new MachineDriver(Eu);
+        driver.Run(new() { Image = _image }, seconds: 0, static _ => null);
+        var run = new MoveRun(driver.Machine, new("shop"), new(0, "eu", "kafka", default, ClusterKind.ApacheKafka, new()), default);
+        var (copies, target) = (new TopicCopies(run, number: 0), run.Target());
+        var entry = new MovedTopic(Copy.Topic, HomeId, HomeId, 1, IsMirror: false);
+        Assert.Null(copies.WithSharedCopy(entry, target));
+
+        target.Topics.Add(Copy.Topic, new(Copy.Topic, KafkaId, Replicas: 1, []));
+        Assert.Equal(KafkaId, copies.WithSharedCopy(entry, target)?.KafkaId);
+    }
+
+    [Fact]
     public void After_a_loss_a_group_gets_no_epochs_that_its_copy_has_from_Apache_Kafka()
     {
         Accept(new TakeOverCopy("shop", "kafka", ClusterKind.ApacheKafka), new PlaceTenant("bank", "eu"));

@@ -174,7 +174,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         Severity.Warning,
         "Remove the cause. The drill then returns by itself. `fed drill end --stay` leaves the clients and homes where they are.");
     public static readonly FindingKind TenantMoveStuck = new(
-        "tenant-move-stuck", Severity.Warning, "Remove the cause. The work then continues by itself. `fed tenant move --cancel` leaves the tenant where it is.");
+        "tenant-move-stuck",
+        Severity.Warning,
+        "Remove the cause. The work then continues by itself. Until the switch, `fed tenant move --cancel` leaves the tenant where it is.");
     public static readonly FindingKind SharedCopyPaused = new(
         "shared-copy-paused", Severity.Warning, "Remove the cause. The copy then continues by itself, and its readers skip no record.");
     public static readonly FindingKind OldCopyInUse = new(

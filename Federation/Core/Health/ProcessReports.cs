@@ -60,7 +60,8 @@ public sealed record ProcessReports(Instant Started)
             yield return FindingKind.ProcessSilent.About(
                 FindingSubject.Process(node),
                 $"process {node}{(gateways.Contains(node) ? ", which has a gateway," : "")} has not reported for {silence.TotalSeconds:0} s{(isSure ? "" : ": it is down, or has an older version")}",
-                $"Start {node} or repair its network. If it will not return, remove its addresses with `fed region forget {region} {node}`.")
+                $"Start {node} or repair its network. If it ends by itself, keep its disk and follow its log. "
+                    + $"If it will not return, remove its addresses with `fed region forget {region} {node}`.")
                 with { Severity = isSure ? Severity.Warning : Severity.Notice };
         }
     }

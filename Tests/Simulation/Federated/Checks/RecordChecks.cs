@@ -97,6 +97,12 @@ internal sealed class RecordChecks(World world, Round round)
             && TopicLogs.KeyOf(write) == TopicLogs.KeyOf(later)).Select(static write => write.Id);
     }
 
+    /// <summary>Apache Kafka accepts a write that arrives after a planned move. Its producer got no answer, and has retried it.</summary>
+    private bool BeginsWithLateWrites(FederatedTopic topic, TopicFork fork, List<Stored> records) =>
+        topic.LastMove?.From == fork.Region && round.Faults.Contains((Fault.LateRequests, fork.Region.Name))
+        && fork.Waiting().All(range => records.Exists(one =>
+            (one.Partition, one.Offset) == (range.Partition, range.From) && world.History.Writes[one.Id].WasRetried));
+
     private async Task<HashSet<int>> ReadForksAsync()
     {
         var found = new HashSet<int>();
@@ -106,10 +112,11 @@ internal sealed class RecordChecks(World world, Round round)
             Invariant.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
             foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
             {
-                Invariant.Require("N3", round.MayDiverge, $"{fork.Region} has the fork {fork.Topic}, although no fault explains it");
                 world.History.CopiedAgain.UnionWith(fork.InTopic is not null ? [fork.Region.Name] : []);
                 var name = fork.InTopic ?? fork.Topic;
                 var records = await world.ReadAsync(fork.Region.Name, name, isCommitted: false);
+                var isExplained = round.MayDiverge || BeginsWithLateWrites(topic, fork, records);
+                Invariant.Require("N3", isExplained, $"{fork.Region} has the fork {fork.Topic}, although no fault explains it");
                 found.UnionWith(records.Select(static record => record.Id));
 
                 // Apache Kafka compacts without waiting for mirrors. Our brokers wait, but a mirror may lose its disk afterwards.

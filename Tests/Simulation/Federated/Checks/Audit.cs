@@ -37,6 +37,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
 
         await advice.DecideAsync();
         applications.Followers?.RestartIfNeeded();
+        await (applications.Followers?.RepeatLostSwitchAsync(fed) ?? Task.CompletedTask);
         await (_grants?.AttachAgainAsync() ?? Task.CompletedTask);
 
         // The owner's old copy can be in the way of the reader's new one.

@@ -134,6 +134,20 @@ internal sealed class Followers(World world)
     /// <summary>The Java client has to be restarted if a cluster has forgotten its leader epochs.</summary>
     public void RestartIfNeeded() => _clients.FindAll(_ => MayLoseLogs).ForEach(static client => client.ForgetEpochs());
 
+    /// <summary>
+    /// The runbook's step after a restore. Only clients that two regions now serve need it: they may take their seed's lower leader epochs
+    /// for outdated. If the restored ledger sends them to one region, they have to work without it.
+    /// </summary>
+    public async Task RepeatLostSwitchAsync(Fed fed)
+    {
+        if (world.History.LedgerBeforeRestore is { } lost && ClientRouting.Of(lost, "demo").Routes.RegionOf(Principal, Seed) is var target
+            && target != Region && Routing.Routes.Serves(Principal, target))
+        {
+            world.Story.Count("switches repeated after a restore");
+            await fed.UntilDoneAsync($"clients switch --tenant demo --to {target}");
+        }
+    }
+
     /// <summary>The producer's records are in the order in which it has sent them (F2).</summary>
     /// <param name="logs">From before forks are appended.</param>
     public void RequireOrder(TopicLogs logs)

@@ -27,7 +27,7 @@ public sealed class KafkaReplicas
     private readonly RegionMachine _machine;
     private readonly TopicSelection _noted;
     private readonly HashSet<string> _running = new(StringComparer.Ordinal);
-    private volatile ImmutableDictionary<string, string> _problems = ImmutableDictionary<string, string>.Empty;
+    private volatile ImmutableDictionary<string, Problem> _problems = ImmutableDictionary<string, Problem>.Empty;
     private readonly Queue<(string Name, int Failures)> _due = new();
     private FederationImage _seen = FederationImage.Empty;
     private int _workers;
@@ -40,7 +40,8 @@ public sealed class KafkaReplicas
     }
 
     /// <summary>Why a mirror does not exist yet, by the topic's name on the clusters. Thread-safe.</summary>
-    public IReadOnlyDictionary<string, string> Problems => _problems;
+    public IReadOnlyDictionary<string, string> Problems =>
+        _problems.Where(one => StillApplies(one.Key, one.Value)).ToDictionary(static one => one.Key, static one => one.Value.Text);
 
     /// <summary>The procedure that creates a topic for a mirror. It takes over one with that name only if an interrupted attempt has left it, and it has had no record.</summary>
     public static IEnumerable<RegionCall> Create(FederatedTopic topic, KafkaTopic kafka)
@@ -53,6 +54,7 @@ public sealed class KafkaReplicas
             if (!isOwn || Array.Exists(ends, static end => end > 0) || ends.Length > topic.Partitions)
             {
                 yield return new Fail($"Apache Kafka has another topic {topic.Name} of tenant {topic.Tenant}, which is left unchanged. "
+                    + RepairRules.AdoptionFirst(topic)
                     + $"Save its records, and delete it on that cluster. Unless that is imported, its name there is {topic.ClusterName}");
             }
 
@@ -93,6 +95,12 @@ public sealed class KafkaReplicas
 
     /// <summary>A replica with a cut may have the only copy of records, and is left to <see cref="HomeTasks"/>.</summary>
     private bool IsDue(FederatedTopic topic) => topic.HomeId is not null && topic.IsIn(_machine.Region) && !topic.IsCutDue(_machine.Region);
+
+    /// <summary>
+    /// The next attempt may be seconds away. Meanwhile, the advice to delete the topic that is in the way must not outlast its adoption.
+    /// </summary>
+    private bool StillApplies(string name, Problem problem) => _machine.Image.Topics.GetValueOrDefault(name) is { } topic
+        && topic.HomeId == problem.HomeId && topic.Home != _machine.Region;
 
     private IEnumerable<RegionCall> Watch()
     {
@@ -151,8 +159,9 @@ public sealed class KafkaReplicas
         while (_due.TryDequeue(out var next))
         {
             var (name, attempt) = (next.Name, All.One(Ensure(next.Name)) with { MayFail = true });
+            var homeId = _machine.Image.Topics.GetValueOrDefault(name)?.HomeId;
             yield return attempt;
-            if (attempt.Failure is not { Message: var problem })
+            if (attempt.Failure is not { } failure)
             {
                 _running.Remove(name);
                 _problems = _problems.Remove(name);
@@ -160,10 +169,11 @@ public sealed class KafkaReplicas
             }
 
             // The first attempts fail if the home's region does not know a new topic yet. Other findings are about homes.
-            if (next.Failures > 2 && _problems.GetValueOrDefault(name) != problem && _machine.Image.Topics.GetValueOrDefault(name)?.Home != _machine.Region)
+            var problem = new Problem(homeId, failure.Message);
+            if (next.Failures > 2 && _problems.GetValueOrDefault(name) != problem && StillApplies(name, problem))
             {
                 _problems = _problems.SetItem(name, problem);
-                yield return new Log($"mirror of {name}: {problem}", IsWarning: true);
+                yield return new Log($"mirror of {name}: {problem.Text}", IsWarning: true);
             }
 
             _machine.Start(Retry(name, next.Failures + 1));
@@ -197,6 +207,17 @@ public sealed class KafkaReplicas
         if (ClusterAbilities.Of(ClusterKind.ApacheKafka).WhyNoReplica(topic, _machine.Image.BundleOf(topic) is not null) is { } why)
         {
             yield return new Fail(why);
+        }
+
+        // The home may have a successor that a restored ledger lacks. An empty mirror of the deleted topic would block its adoption.
+        if (topic.ReservedEpoch > 0 && !isPresent)
+        {
+            var inHome = new ReadReplicas(topic.Home, [topic.HomeId!.Value]);
+            yield return inHome;
+            if (inHome.Result is [])
+            {
+                yield return new Fail($"{topic.Home} does not have the control ledger's topic. Follow its finding first");
+            }
         }
 
         var starts = new long[topic.Partitions];
@@ -238,4 +259,7 @@ public sealed class KafkaReplicas
             yield return new Fail(GapSupport.WhyTooHigh(partition, starts[partition]));
         }
     }
+
+    /// <param name="HomeId">That of the ledger's topic when the attempt began.</param>
+    private sealed record Problem(Guid? HomeId, string Text);
 }

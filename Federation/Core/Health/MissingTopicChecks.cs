@@ -24,7 +24,7 @@ public static class MissingTopicChecks
                 yield return FindingKind.TopicMissing.About(
                     FindingSubject.Topic(name),
                     $"{region} is the home of {name}, and its cluster lacks the topic",
-                    (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + HowToRestore(topic) + (topic.Replicas().IsEmpty
+                    RepairRules.AdoptionFirst(topic) + HowToRestore(topic) + (topic.Replicas().IsEmpty
                         ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup. "
                             + "If one of them does not start, it may have the only copy: its log says how to bring the topic back."
                         : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."

@@ -78,6 +78,9 @@ public static class RepairRules
         "If the topic was created again after the backup from which the control ledger is, take the new one over with "
         + $"`fed topic create {Health.Phrases.Arguments(topic)} --adopt` and the --home, --mirror and --failover that it had last. That deletes nothing.";
 
+    /// <summary>Begins advice that would harm a newer topic with this name, which only a restored ledger can lack.</summary>
+    internal static string AdoptionFirst(FederatedTopic topic) => topic.ReservedEpoch > 0 ? $"{HowToAdopt(topic)} Otherwise: " : "";
+
     /// <summary>The command that adopts a topic whose name the ledger has. It replaces the ledger's topic only if all its regions say that they lack it.</summary>
     /// <param name="answers">For each of these regions, whether its cluster has the ledger's topic; null if it does not say.</param>
     public static FederationCommand.CreateTopic Adoption(FederationCommand.CreateTopic command, FederatedTopic known, IEnumerable<bool?> answers) =>

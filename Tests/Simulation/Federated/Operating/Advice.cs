@@ -145,16 +145,18 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return await removals.FreeNameAsync(finding.Region!);
         }
 
-        // The deleted topic is back on an old disk, or in a restored ledger.
-        if ($"{finding.Evidence} {finding.Remedy}".Contains("take the new one over with", StringComparison.Ordinal)
-            && finding.Subject.Name == $"demo.{Plan.DeletedTopic}")
+        // The deleted topic is back in a restored ledger, or on an old disk.
+        var offersAdoption = $"{finding.Evidence} {finding.Remedy}".Contains("take the new one over with", StringComparison.Ordinal)
+            && finding.Subject.Name == $"demo.{Plan.DeletedTopic}";
+        if (offersAdoption && removals.IsDeletionForgotten())
         {
             return await removals.RepeatDeletionAsync(finding.Region!);
         }
 
-        if (finding.Evidence.Contains($"Apache Kafka has another topic {Plan.DeletedTopic} ", StringComparison.Ordinal))
+        var blocksMirror = finding.Evidence.Contains($"Apache Kafka has another topic {Plan.DeletedTopic} ", StringComparison.Ordinal);
+        if (offersAdoption || blocksMirror)
         {
-            world.History.CopiedAgain.Add(finding.Region!);
+            world.History.CopiedAgain.UnionWith(blocksMirror ? [finding.Region!] : []);
             return await removals.FreeNameAsync(finding.Region!);
         }
 

@@ -144,15 +144,14 @@ internal sealed class Removals(World world, Fed fed)
         return $"{Topic} cannot be created again";
     }
 
-    /// <summary>The ledger and a region's cluster have different topics with this name, and the operator knows which was deleted.</summary>
-    public async Task<bool> RepeatDeletionAsync(string region)
-    {
-        var known = world.Find(Topic)?.HomeId;
-        return world.History.LedgerBeforeRestore?.Topics is not { } last || last.GetValueOrDefault(Topic.ClusterName)?.HomeId == known
-            ? await FreeNameAsync(region)
-            : await AdoptAsync()
-                || (!last.ContainsKey(Topic.ClusterName) && await fed.RunAsync($"topic delete {Topic} --yes", region) == 0);
-    }
+    /// <summary>Whether a restored ledger has a topic that the operator knows to have deleted.</summary>
+    public bool IsDeletionForgotten() => world.History.LedgerBeforeRestore is { } last
+        && last.Topics.GetValueOrDefault(Topic.ClusterName)?.HomeId != world.Find(Topic)?.HomeId;
+
+    /// <summary>Replaces the restored ledger's topic with its successor, or deletes it if it has none.</summary>
+    public async Task<bool> RepeatDeletionAsync(string region) => world.History.LedgerBeforeRestore!.Topics.ContainsKey(Topic.ClusterName)
+        ? await AdoptAsync()
+        : await fed.RunAsync($"topic delete {Topic} --yes", region) == 0;
 
     /// <summary>Adopts an empty topic if no broker has the ledger's: its home has lost it before a mirror had it.</summary>
     public async Task<bool> BeginAgainAsync(string home)

@@ -10,6 +10,7 @@ using Federation.Control.Topics;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Regions;
+using Federation.Core.WriteGuards;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 using Protocol.Wire;
@@ -252,7 +253,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
 
     internal async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, bool mustExist, bool isDryRun, CancellationToken cancel)
     {
-        Guid? adopted = null;
+        FederationCommand.NoteHome? adopted = null;
         if (Preview(command with { ExistsInHome = adopt }) is { Error: FederationError.None, Topic: { } wanted })
         {
             if (options.PeerOf(wanted.Home) is not { } home)
@@ -270,7 +271,11 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
             {
                 var partitions = verdict.Partitions > 0 ? verdict.Partitions : wanted.Partitions;
                 command = command with { Partitions = partitions, ExistsInHome = true };
-                adopted = verdict.TopicId;
+
+                // Until the ledger knows that a home is on Apache Kafka, the home's first report of its settings would remove rpo.max.
+                var isOnKafka = wanted.NeedsGuard()
+                    && await KafkaDifferences.IsKafkaAsync(wanted.Tenant, home, cancel).ConfigureAwait(false);
+                adopted = verdict.TopicId is { } id ? new(wanted.Tenant.Name, wanted.Name, id) { IsOnKafka = isOnKafka } : null;
             }
             else if (verdict.Error != ErrorCode.None)
             {
@@ -294,9 +299,9 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
         }
 
         // By itself, the home's region takes no mirror for a new topic. But after a restored ledger, the topic to adopt can be one.
-        if (!isDryRun && topic.HomeId is null && adopted is { } id)
+        if (!isDryRun && topic.HomeId is null && adopted is not null)
         {
-            await ledger.ExecuteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id), cancel).ConfigureAwait(false);
+            await ledger.ExecuteAsync(adopted, cancel).ConfigureAwait(false);
         }
 
         return isDryRun ? new(FederationError.None, null, TopicStates.DescribePlanned(topic), true) : await CompleteAsync(topic, cancel, hasRecords: mustExist).ConfigureAwait(false);
@@ -408,6 +413,12 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
 
     internal async Task<ControlOutcome> DeleteTopicAsync(FederationCommand.DeleteTopic command, CancellationToken cancel)
     {
+        var known = ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(command.Tenant, command.Name));
+        if (await TakenNames.WhyNotDeletedAsync(ledger.Image, known, options, cancel).ConfigureAwait(false) is { } refusal)
+        {
+            return refusal;
+        }
+
         var reply = await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
         if (reply is not { Error: FederationError.None, Topic: { } topic })
         {

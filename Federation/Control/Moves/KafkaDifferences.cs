@@ -42,7 +42,7 @@ internal static class KafkaDifferences
             ? Array.ConvertAll(guarantees, guarantee => $"{names}: {ClusterAbilities.Of(ClusterKind.ApacheKafka).WhyNot(guarantee)}") : [];
 
     /// <summary>A region accepts a mirror with a remark only if it is on Apache Kafka.</summary>
-    private static async Task<bool> IsKafkaAsync(TenantId tenant, IRegionPeer peer, CancellationToken cancel)
+    public static async Task<bool> IsKafkaAsync(TenantId tenant, IRegionPeer peer, CancellationToken cancel)
     {
         // The home is any other region.
         var probe = new FederatedTopic(tenant, $"{Guid.NewGuid():N}", Partitions: 1, new(peer.Region.Name == "a" ? "b" : "a"), [peer.Region], FencingEpoch: 1, ImmutableSortedDictionary<string, string>.Empty);

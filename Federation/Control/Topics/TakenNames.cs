@@ -25,6 +25,38 @@ internal sealed class TakenNames(FederationImage image, TenantId tenant, IReadOn
         return new(image, topic.Tenant, [.. peers.Zip(verdicts).Where(static one => one.Second?.Error == ErrorCode.TopicAlreadyExists).Select(static one => (one.First.Region, one.Second!.TopicId))]);
     }
 
+    /// <summary>
+    /// Why a topic of a restored ledger is not deleted: its home lacks it, and a topic with its name would stay. Null if that is not known.
+    /// </summary>
+    public static async Task<ControlOutcome?> WhyNotDeletedAsync(
+        FederationImage image, FederatedTopic? topic, ControlOptions options, CancellationToken cancel)
+    {
+        if (topic is not { ReservedEpoch: > 0, HomeId: { } id })
+        {
+            return null;
+        }
+
+        using var late = new CancellationTokenSource(Limit, options.Clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        if (options.PeerOf(topic.Home) is not { } home || !await LacksAsync(home, id, both.Token).ConfigureAwait(false))
+        {
+            return null;
+        }
+
+        foreach (var peer in topic.Mirrors.Select(options.PeerOf).OfType<IRegionPeer>().Prepend(home))
+        {
+            if (await AskAsync(peer, topic, both.Token).ConfigureAwait(false) is { Error: ErrorCode.TopicAlreadyExists }
+                && await LacksAsync(peer, id, both.Token).ConfigureAwait(false))
+            {
+                var why = $"{ClusterFindings.PlaceOf(image, peer.Region, topic.Tenant)} has another topic with this name than the control "
+                    + $"ledger, which would stay. {RepairRules.AdoptionFirst(topic)}Delete it on that cluster first";
+                return new(FederationError.Conflict, why, null, true);
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>The refusal; null if there is none. An adopted topic may have mirrors already, if the ledger is from a backup. They have its id.</summary>
     /// <param name="home">The answer of the home's region.</param>
     public ControlOutcome? WhyRefused(TopicVerdict home) => taken
@@ -35,6 +67,18 @@ internal sealed class TakenNames(FederationImage image, TenantId tenant, IReadOn
             null,
             true))
         .FirstOrDefault();
+
+    private static async Task<bool> LacksAsync(IRegionPeer peer, Guid id, CancellationToken cancel)
+    {
+        try
+        {
+            return await peer.ReadReplicasAsync([id], cancel).ConfigureAwait(false) is { Count: 0 };
+        }
+        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
 
     private static async Task<TopicVerdict?> AskAsync(IRegionPeer peer, FederatedTopic topic, CancellationToken cancel)
     {

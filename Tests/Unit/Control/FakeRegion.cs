@@ -30,6 +30,9 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     /// <summary>Why the region's cluster cannot have mirrors; null if it can.</summary>
     public string? NoMirrors { get; init; }
 
+    /// <summary>It accepts mirrors with a remark, as a region on Apache Kafka does.</summary>
+    public bool IsKafka { get; init; }
+
     /// <summary>Its mirrors never open.</summary>
     public bool IsSlow { get; init; }
 
@@ -63,6 +66,11 @@ internal sealed class FakeRegion(string name) : IRegionPeer
         if (Refuses(topic))
         {
             return Task.FromResult(new TopicVerdict(Refusal, "the policy refuses it", 0));
+        }
+
+        if (IsKafka && topic.Home != Region)
+        {
+            return Task.FromResult(new TopicVerdict(ErrorCode.None, "it is on Apache Kafka", 0));
         }
 
         OnTry(topic);

@@ -425,7 +425,10 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
             return new(reply.Error, reply.Message, null, true);
         }
 
-        return await RemoveAsync(topic, cancel).ConfigureAwait(false);
+        // For some seconds after a restore, this node's copy of the ledger still has the newer topic.
+        var older = topic.HomeId == known?.HomeId ? null : topic;
+        return await TakenNames.WhyNotDeletedAsync(ledger.Image, older, options, cancel).ConfigureAwait(false)
+            ?? await RemoveAsync(topic, cancel).ConfigureAwait(false);
     }
 
     /// <summary>Waits until no cluster has a deleted topic.</summary>

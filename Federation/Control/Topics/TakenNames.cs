@@ -49,7 +49,7 @@ internal sealed class TakenNames(FederationImage image, TenantId tenant, IReadOn
                 && await LacksAsync(peer, id, both.Token).ConfigureAwait(false))
             {
                 var why = $"{ClusterFindings.PlaceOf(image, peer.Region, topic.Tenant)} has another topic with this name than the control "
-                    + $"ledger, which would stay. {RepairRules.AdoptionFirst(topic)}Delete it on that cluster first";
+                    + $"ledger, and it is not deleted. {RepairRules.AdoptionFirst(topic)}Delete it on that cluster";
                 return new(FederationError.Conflict, why, null, true);
             }
         }

@@ -62,6 +62,21 @@ public sealed class ForgottenSuccessorTests
         Assert.Equal(isRefused, ledger.Image.Topics.ContainsKey(Deleted.ClusterName));
     }
 
+    [Fact]
+    public async Task A_node_that_has_yet_to_learn_of_the_restore_reports_that_the_successor_stays()
+    {
+        var ledger = new MemoryLedger(Clock.System, FederationImage.Empty.WithTopic(Deleted with { HomeId = Guid.NewGuid() }));
+        ledger.Fails = _ =>
+        {
+            ledger.Restore(_image);
+            return false;
+        };
+        var node = NodeOf(ledger, static region => new FakeRegion(region.Name) { Ids = [], Existing = 1 });
+        var outcome = await node.DeleteTopicAsync("demo", "t", CancellationToken.None);
+        Assert.Equal(FederationError.Conflict, outcome.Error);
+        Assert.StartsWith("us has another topic with this name", outcome.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>Apache Kafka does not store the setting, so its report lacks it.</summary>
     [Fact]
     public async Task A_topic_that_is_adopted_on_Kafka_keeps_rpo_max_when_its_home_reports_at_once()

@@ -26,7 +26,8 @@ internal sealed class TakenNames(FederationImage image, TenantId tenant, IReadOn
     }
 
     /// <summary>
-    /// Why a topic of a restored ledger is not deleted: its home lacks it, and a topic with its name would stay. Null if that is not known.
+    /// Why a topic of a restored ledger is not deleted: another topic with its name would stay. Null if its home has it, or if no region
+    /// reports such a topic.
     /// </summary>
     public static async Task<ControlOutcome?> WhyNotDeletedAsync(
         FederationImage image, FederatedTopic? topic, ControlOptions options, CancellationToken cancel)
@@ -38,15 +39,15 @@ internal sealed class TakenNames(FederationImage image, TenantId tenant, IReadOn
 
         using var late = new CancellationTokenSource(Limit, options.Clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        if (options.PeerOf(topic.Home) is not { } home || !await LacksAsync(home, id, both.Token).ConfigureAwait(false))
+        if (await HasTopicAsync(options.PeerOf(topic.Home), id, both.Token).ConfigureAwait(false) == true)
         {
             return null;
         }
 
-        foreach (var peer in topic.Mirrors.Select(options.PeerOf).OfType<IRegionPeer>().Prepend(home))
+        foreach (var peer in topic.Mirrors.Prepend(topic.Home).Select(options.PeerOf).OfType<IRegionPeer>())
         {
             if (await AskAsync(peer, topic, both.Token).ConfigureAwait(false) is { Error: ErrorCode.TopicAlreadyExists }
-                && await LacksAsync(peer, id, both.Token).ConfigureAwait(false))
+                && await HasTopicAsync(peer, id, both.Token).ConfigureAwait(false) == false)
             {
                 var why = $"{ClusterFindings.PlaceOf(image, peer.Region, topic.Tenant)} has another topic with this name than the control "
                     + $"ledger, and it is not deleted. {RepairRules.AdoptionFirst(topic)}Delete it on that cluster";
@@ -68,15 +69,17 @@ internal sealed class TakenNames(FederationImage image, TenantId tenant, IReadOn
             true))
         .FirstOrDefault();
 
-    private static async Task<bool> LacksAsync(IRegionPeer peer, Guid id, CancellationToken cancel)
+    /// <summary>Whether a region's cluster has the topic with this id; null if it does not answer, or cannot tell.</summary>
+    public static async Task<bool?> HasTopicAsync(IRegionPeer? peer, Guid id, CancellationToken cancel)
     {
         try
         {
-            return await peer.ReadReplicasAsync([id], cancel).ConfigureAwait(false) is { Count: 0 };
+            return peer is not null && await peer.ReadReplicasAsync([id], cancel).ConfigureAwait(false) is { } found
+                ? found.Count > 0 : null;
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
-            return false;
+            return null;
         }
     }
 

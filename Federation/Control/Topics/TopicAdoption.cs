@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -15,7 +14,8 @@ internal sealed class TopicAdoption(ControlNode control, IControlLedger ledger, 
         if (ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(command.Tenant, command.Name)) is { HomeId: { } id } known)
         {
             var regions = known.Replicas().Add(known.Home);
-            var answers = await Task.WhenAll(regions.Select(region => HasTopicAsync(region, id, cancel))).ConfigureAwait(false);
+            var answers = await Task.WhenAll(regions.Select(region => TakenNames.HasTopicAsync(options.PeerOf(region), id, cancel)))
+                .ConfigureAwait(false);
             command = RepairRules.Adoption(command, known, answers);
             if (command.Replaces is null && !answers.Contains(true) && control.Preview(command) is { Error: FederationError.Conflict } exists)
             {
@@ -24,18 +24,5 @@ internal sealed class TopicAdoption(ControlNode control, IControlLedger ledger, 
         }
 
         return await control.CreateTopicAsync(command, adopt: true, mustExist: true, isDryRun, cancel).ConfigureAwait(false);
-    }
-
-    /// <summary>Whether a region's cluster has the topic with this id; null if it does not answer, or cannot tell.</summary>
-    private async Task<bool?> HasTopicAsync(RegionId region, Guid id, CancellationToken cancel)
-    {
-        try
-        {
-            return options.PeerOf(region) is { } peer && await peer.ReadReplicasAsync([id], cancel).ConfigureAwait(false) is { } replicas ? replicas.Count > 0 : null;
-        }
-        catch (Exception e) when (e is IOException or SocketException)
-        {
-            return null;
-        }
     }
 }

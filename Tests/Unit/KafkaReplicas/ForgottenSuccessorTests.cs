@@ -49,14 +49,18 @@ public sealed class ForgottenSuccessorTests
     }
 
     [Theory]
-    [InlineData("us", true)]
-    [InlineData("eu", true)]
-    [InlineData(null, false)]
-    public async Task A_deletion_is_refused_if_the_successor_would_stay(string? successorIn, bool isRefused)
+    [InlineData("us", true, true)]
+    [InlineData("eu", true, true)]
+    [InlineData("eu", false, true)]
+    [InlineData(null, true, false)]
+    public async Task A_deletion_is_refused_if_the_successor_would_stay(string? successorIn, bool homeAnswers, bool isRefused)
     {
         var ledger = new MemoryLedger(Clock.System, _image);
         ledger.Changed += () => ConfirmRemoval(ledger);
-        var node = NodeOf(ledger, region => new FakeRegion(region.Name) { Ids = [], Existing = region.Name == successorIn ? 1 : 0 });
+        var node = NodeOf(ledger, region => new FakeRegion(region.Name)
+        {
+            Ids = region == Us && !homeAnswers ? null : [], Existing = region.Name == successorIn ? 1 : 0,
+        });
         var outcome = await node.DeleteTopicAsync("demo", "t", CancellationToken.None);
         Assert.Equal(isRefused ? FederationError.Conflict : FederationError.None, outcome.Error);
         Assert.Equal(isRefused, ledger.Image.Topics.ContainsKey(Deleted.ClusterName));

@@ -110,6 +110,10 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
             .DistinctBy(static setting => (setting.Key, KeepsRecords(setting.Key) ? setting.Value : null)),
     ];
 
+    /// <summary>The settings of the topic that tries one. A target that compacts by default would refuse tiered storage alone.</summary>
+    internal static Dictionary<string, string> TrialOf(KeyValuePair<string, string> setting) =>
+        new(setting.Key == TieredTopics.Setting ? [setting, new("cleanup.policy", "delete")] : [setting]);
+
     /// <summary>Without such a setting, the target's default would delete records after the move. Null if the target accepts them all.</summary>
     internal static string? WhyNotKept(string cluster, IEnumerable<KeyValuePair<string, string>> settings, IEnumerable<TopicTrial> trials) => settings.Zip(trials)
         .Where(static tried => KeepsRecords(tried.First.Key) && tried.Second.Error is ErrorCode.InvalidConfig or ErrorCode.PolicyViolation)
@@ -174,7 +178,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
 
         // Settings are tried under other names, because an old copy has the topics' own.
         var settings = SettingsToTry(topics);
-        var single = new TryTopics([.. settings.Select((setting, i) => new TriedTopic($"{defaults.Topics[0].Name}-{i}", 1, new Dictionary<string, string>([setting])))]) { Cluster = to };
+        var tried = settings.Select((setting, i) => new TriedTopic($"{defaults.Topics[0].Name}-{i}", 1, TrialOf(setting)));
+        var single = new TryTopics([.. tried]) { Cluster = to };
         yield return All.Calls([defaults, plain, single]);
         if (plain.Result.Concat(defaults.Result).FirstOrDefault(static trial => trial.Error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists)) is { } refused)
         {

@@ -65,6 +65,16 @@ public sealed class MoveSafetyTests
         Assert.Equal(isRefused, MovePlan.WhyNotKept("old", tried, trials)?.Contains("does not accept retention.ms=-1", StringComparison.Ordinal) == true);
     }
 
+    [Theory]
+    [InlineData("remote.storage.enable", "true", "delete")]
+    [InlineData("cleanup.policy", "compact", "compact")]
+    [InlineData("retention.ms", "-1", null)]
+    public void Tiered_storage_is_tried_without_the_default_cleanup_policy_of_the_target(string setting, string value, string? policy)
+    {
+        var trial = MovePlan.TrialOf(new(setting, value));
+        Assert.Equal((value, policy), (trial[setting], trial.GetValueOrDefault("cleanup.policy")));
+    }
+
     /// <summary>An imported cluster may have both orders and acme.orders.</summary>
     [Fact]
     public void Remedies_name_a_topic_as_its_imported_cluster_does()

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
@@ -19,6 +21,7 @@ internal sealed class Tenant(
     TenantView view, TopicIdTable topicIds, Func<string, bool> isFederated, Func<string, RegionId?> homeOfCopy, GatewayServices services,
     string listener)
 {
+    private readonly ConcurrentDictionary<RegionId, (FederationImage Image, HomeTopicIds Ids)> _homeIds = new();
     private ImmutableDictionary<RegionId, Tenant> _elsewhere = ImmutableDictionary<RegionId, Tenant>.Empty;
     private volatile Gateways? _gateways;
     private volatile FailoverEpochs? _failoverEpochs;
@@ -123,6 +126,12 @@ internal sealed class Tenant(
     public FailoverEpochs FailoverEpochsIn(FederationImage image) => _failoverEpochs is { } known && ReferenceEquals(known.Image, image)
         ? known
         : _failoverEpochs = new(image, Names.Tenant.Name, view.Region);
+
+    /// <summary>The ids of the tenant's topics in another region. They are computed once for each image of the ledger.</summary>
+    public HomeTopicIds TopicIdsIn(FederationImage image, RegionId home) =>
+        _homeIds.TryGetValue(home, out var known) && ReferenceEquals(known.Image, image)
+            ? known.Ids
+            : (_homeIds[home] = (image, HomeTopicIds.Of(image, Names.Tenant, view.Region, home))).Ids;
 
     /// <summary>Whether a topic of the cluster belongs to the tenant and is federated.</summary>
     public bool IsFederated(string clusterName) => view.Names.Owns(clusterName) && isFederated(clusterName);

@@ -66,6 +66,11 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
     {
         r.ToCluster(request);
         var parts = Split(r, request);
+        var homeIds = parts.ConvertAll(part => BundleTopicIds.Of(r, Groups(r, part.Request).Select(GroupId).FirstOrDefault()));
+        for (var i = 0; i < parts.Count; i++)
+        {
+            r.ToHome(parts[i].Request, homeIds[i]);
+        }
 
         // Send all requests before waiting for the first answer.
         var asked = parts.ConvertAll(part => part.Broker is null
@@ -87,6 +92,7 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
                 OnCoordinatorLost(response);
             }
 
+            r.FromHome(response, homeIds[i]);
             await CleanIdsAsync(r, parts[i].Broker, parts[i].Request, response).ConfigureAwait(false);
             Clean(r, response);
             ToTenant(r, response);

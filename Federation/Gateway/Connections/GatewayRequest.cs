@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
@@ -129,6 +130,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
 
     /// <summary>This region's topic ids, by the other ids with which they were forwarded; null if there are none.</summary>
     public Dictionary<Guid, Guid>? OwnTopicIds { get; set; }
+
+    /// <summary>The topic ids with which the request was sent to the coordinator of its bundle.</summary>
+    public HomeTopicIds HomeIds { get; set; } = HomeTopicIds.None;
 
     /// <summary>The most bytes that the tenant's quota allows for the answer to a fetch; null: any number.</summary>
     public long? MaxAnswerBytes { get; set; }

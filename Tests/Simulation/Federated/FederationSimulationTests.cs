@@ -60,6 +60,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("OffsetsOvertakeTransactions", 12, "Bundle SlowLinks AlterBundle KillRegion Failover")]
     [InlineData("MoveDropsDeadLetterTopic", 10, "ShareGroups SecondCluster MoveTenant")]
     [InlineData("GroupSettingsStayBehind", 1, "Groups MoveTopic")]
+    [InlineData("MembersGetHomeIds", 1, "Bundle ApacheKafka")]
     [InlineData("OffsetsFollowTheOwner", 2, "SharedTopics SecondCluster MoveTopic")]
     [InlineData("ReadersOvertakeCopy", 2, "SecondCluster SlowCopies SharedTopics MoveReader")]
     [InlineData("LibrdkafkaKeepsOldId", 9, "Transactions SecondCluster MoveTenant")]

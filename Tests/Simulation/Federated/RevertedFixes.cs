@@ -7,6 +7,7 @@ using Broker.Node.Apis;
 using Broker.Node.Bundles;
 using Broker.Node.Partitions;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Bundles;
 using Federation.Core.Clients;
 using Federation.Core.Connections;
 using Federation.Core.Cuts;
@@ -15,6 +16,7 @@ using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
 using Federation.Core.TenantMoves;
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using SchemaRegistry.Core.Subjects;
@@ -32,6 +34,9 @@ internal static class RevertedFixes
 
     [Hook(typeof(SettingsVersion), nameof(SettingsVersion.Of), Bug = "OldDiskKeepsSettings")]
     public static object? NoVersion(object image, object topic, object own) => null;
+
+    [Hook(typeof(HomeTopicIds), nameof(HomeTopicIds.Of), Bug = "MembersGetHomeIds")]
+    public static object SameIds(object image, TenantId tenant, RegionId region, RegionId home) => HomeTopicIds.None;
 
     [Hook(typeof(CutSteps), "KeepAsFork", Bug = "CutKeepsNoFork")]
     public static IEnumerable<RegionCall> KeepNoFork(object steps, object topic, object ranges) => [];

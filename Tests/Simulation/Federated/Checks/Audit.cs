@@ -18,7 +18,11 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
 
     public Task BeginAsync() => _settings.BeginAsync();
 
-    public Task EndAsync() => _grants?.RevokeAsync() ?? Task.CompletedTask;
+    public async Task EndAsync()
+    {
+        await (_grants?.RevokeAsync() ?? Task.CompletedTask);
+        await (world.Plan.Has(Feature.Bundle) ? AssignmentChecks.RequireKnownIdsAsync(world) : Task.CompletedTask);
+    }
 
     public async Task RunAsync(Round round)
     {

@@ -87,6 +87,8 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     private Instant _rollAt;
     private Instant _listAt;
     private Instant _checkPagesAt;
+    private bool _isCheckWanted;
+    private Instant _checkedUntil;
 
     /// <summary>See <see cref="TierOpening"/>.</summary>
     public TierOpening Opening { get; private set; }
@@ -109,7 +111,19 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     /// <summary>When to call <see cref="Next"/> again, after it has returned null.</summary>
     public Instant Deadline { get; private set; }
 
+    /// <summary>Until when a listing for <see cref="WantCheck"/> shows that the store has all objects. Null while one is damaged.</summary>
+    internal Instant? CompleteUntil => _repairs.Deadline is null ? _checkedUntil : null;
+
     internal TierBug Bug { get; set; }
+
+    /// <summary>Lets a leader list its objects now, unless it has just done that for this purpose.</summary>
+    internal void WantCheck(Now now)
+    {
+        if (now.Monotonic >= _checkedUntil)
+        {
+            (_isCheckWanted, _listAt) = (true, now.Monotonic);
+        }
+    }
 
     /// <summary>A read has found an object of a segment damaged or missing. The cause may be an outdated manifest.</summary>
     public void Damaged(SegmentName name, Now now)
@@ -207,6 +221,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
 
         _mustLoad |= !keys.Contains(RemoteKeys.Manifest(id));
         _listAt = now.Monotonic + ListInterval;
+        (_checkedUntil, _isCheckWanted) = (_isCheckWanted ? now.Monotonic + FreshFor : _checkedUntil, false);
     }
 
     /// <summary>An attempt to repair a segment has ended. A failure does not delay other actions.</summary>

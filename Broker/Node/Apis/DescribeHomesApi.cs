@@ -26,8 +26,20 @@ internal sealed class DescribeHomesApi(MetadataStore metadata, PartitionTable pa
         ],
     };
 
-    protected override ValueTask<DescribeHomesResponse?> HandleAsync(RequestContext context, DescribeHomesRequest request) =>
-        new(Describe(metadata.Image, partitions, request.Topics));
+    protected override ValueTask<DescribeHomesResponse?> HandleAsync(RequestContext context, DescribeHomesRequest request)
+    {
+        var answer = Describe(metadata.Image, partitions, request.Topics);
+        foreach (var topic in request.ChecksStore ? answer.Topics : [])
+        {
+            topic.CompletePartitions =
+                [.. Enumerable.Range(0, topic.LogEndOffsets.Count).Where(i => IsComplete(partitions.Find(topic.TopicId, i)))];
+        }
+
+        return new(answer);
+    }
+
+    private static bool IsComplete(Partition? log) =>
+        log is { IsLeader: true, HasLog: true } && (log.LocalStartOffset <= log.LogStartOffset || log.History.Tier?.CheckObjects() == true);
 
     private static long StartOf(Partition? log) => log is { IsLeader: true, HasLog: true } ? log.LogStartOffset : -1;
 

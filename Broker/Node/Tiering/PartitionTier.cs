@@ -10,7 +10,11 @@ namespace Broker.Node.Tiering;
 /// <summary>What other threads may know of a <see cref="TierMachine"/>, as of its last step.</summary>
 /// <param name="Failure">The last error, if several actions in a row have failed; else null.</param>
 /// <param name="Problem">What is wrong with the partition's objects; null if nothing is.</param>
-internal sealed record TierStatus(TierOpening Opening, RemoteManifest? Manifest, string? Failure, string? Problem, int DamagedCount);
+internal sealed record TierStatus(TierOpening Opening, RemoteManifest? Manifest, string? Failure, string? Problem, int DamagedCount)
+{
+    /// <inheritdoc cref="TierMachine.CompleteUntil"/>
+    public Instant? CompleteUntil { get; init; }
+}
 
 /// <summary>
 /// Runs the <see cref="TierMachine"/> of one replica, for one generation of its topic. One caller alternates <see cref="Next"/> and <see cref="PerformAsync"/>. All other
@@ -29,6 +33,7 @@ internal sealed class PartitionTier
     private volatile TierStatus _status = new(TierOpening.Unknown, null, null, null, 0);
     private volatile bool _isRestored;
     private BaseRequest? _wanted;
+    private bool _isCheckWanted;
     private Prepared? _prepared;
     private ReplicaView? _view;
     private string? _error;
@@ -77,6 +82,19 @@ internal sealed class PartitionTier
         Wake();
     }
 
+    /// <summary>Whether a recent listing has found all objects, and none is known to be damaged. If not, it has them listed.</summary>
+    public bool CheckObjects()
+    {
+        if (Services.Clock.Monotonic < _status.CompleteUntil)
+        {
+            return true;
+        }
+
+        Volatile.Write(ref _isCheckWanted, true);
+        Wake();
+        return false;
+    }
+
     /// <summary>A read has found a segment damaged or missing.</summary>
     public void ReportDamage(SegmentName name)
     {
@@ -117,6 +135,11 @@ internal sealed class PartitionTier
         if (Interlocked.Exchange(ref _wanted, null) is { } wanted && wanted != Volatile.Read(ref _prepared)?.Request)
         {
             Machine.Want(wanted);
+        }
+
+        if (Interlocked.Exchange(ref _isCheckWanted, false))
+        {
+            Machine.WantCheck(now);
         }
 
         TierAction? action;
@@ -348,7 +371,11 @@ internal sealed class PartitionTier
     private void Publish()
     {
         var before = _status;
-        _status = new(Machine.Opening, Machine.Manifest, Machine.Failures >= FailuresToReport ? _error : null, Problem(), Machine.DamagedCount);
+        var failure = Machine.Failures >= FailuresToReport ? _error : null;
+        _status = new(Machine.Opening, Machine.Manifest, failure, Problem(), Machine.DamagedCount)
+        {
+            CompleteUntil = Machine.CompleteUntil,
+        };
         _error = Machine.Failures == 0 ? null : _error;
         if (before.Opening != Machine.Opening)
         {

@@ -43,6 +43,7 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(UnmarkCommits), "unmarkCommits")]
 [JsonDerivedType(typeof(PlanTakeOver), "planTakeOver")]
 [JsonDerivedType(typeof(ReadSettings), "readSettings")]
+[JsonDerivedType(typeof(CheckStore), "checkStore")]
 [JsonDerivedType(typeof(ReadInventory), "readInventory")]
 [JsonDerivedType(typeof(Administer), "administer")]
 public abstract record MeasureCall
@@ -147,6 +148,9 @@ public abstract record MeasureCall
 
     /// <summary>Returns <see cref="MeasureAnswer.Settings"/>: those of all groups, and of these topics.</summary>
     public sealed record ReadSettings(IReadOnlyList<string> ClusterNames) : OfTenantMoves;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Objection"/> for a <see cref="Core.Removal.StoreCheck"/>.</summary>
+    internal sealed record CheckStore(string Tenant, Guid TopicId) : OfTenantMoves;
 }
 
 /// <summary>A region's answer to a <see cref="MeasureCall"/>, which says which members are set.</summary>

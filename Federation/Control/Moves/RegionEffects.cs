@@ -8,6 +8,7 @@ using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Regions;
+using Federation.Core.Removal;
 using Federation.Core.Settings;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Verification;
@@ -95,6 +96,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.HasTopic ask => await Mirrors.HasTopicAsync(ask.Topic, ask.Region, cancel).ConfigureAwait(false),
         ReadRegionSettings read =>
             (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadSettings(read.Topics), cancel).ConfigureAwait(false)).Settings,
+        StoreCheck check => await CheckStoreAsync(check.Topic, cancel).ConfigureAwait(false),
         ReadGroupOffsets read =>
             GroupResources.OffsetsOf(await Mirrors.ReadGroupsAsync(read.Region, read.Tenant, cancel).ConfigureAwait(false), Ledger.Image),
         ReadClients read =>
@@ -108,6 +110,13 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     };
 
     private IRegionPeer Peer(RegionId region) => PeerOf(region) ?? throw new IOException($"{region} does not run");
+
+    private async Task<string?> CheckStoreAsync(FederatedTopic topic, CancellationToken cancel)
+    {
+        var call = new MeasureCall.CheckStore(topic.Tenant.Name, topic.HomeId!.Value);
+        var answer = await Peer(topic.Home).MeasureAsync(call, cancel).ConfigureAwait(false);
+        return answer.Problem is { } problem ? throw new IOException(problem) : answer.Objection;
+    }
 
     private async Task<object> SendAsync(KafkaCall call, CancellationToken cancel)
     {

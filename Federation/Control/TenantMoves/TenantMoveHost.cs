@@ -11,6 +11,7 @@ using Federation.Core.Homes;
 using Federation.Core.Importing;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
+using Federation.Core.Removal;
 using Federation.Core.Settings;
 using Federation.Core.TenantMoves;
 using Hosting;
@@ -150,6 +151,10 @@ public sealed class TenantMoveHost : IAsyncDisposable
                 var search = new OldFormatSearch(machine);
                 yield return RegionCall.All.One(search.Run([topic])) with { Cluster = cluster };
                 result(new() { HasOldFormats = search.Found.Count > 0 });
+                break;
+            case MeasureCall.CheckStore(var tenant, var id):
+                var store = StoreCheck.Answer(id, why => result(new() { Objection = why }));
+                yield return RegionCall.All.One(store) with { Cluster = machine.Image.PlacementOf(_region.Region, tenant) };
                 break;
             case MeasureCall.ReadSettings(var topics):
                 yield return RegionCall.All.One(_groups.Answer(machine.Image, topics, settings => result(new() { Settings = settings })));

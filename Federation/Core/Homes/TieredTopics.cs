@@ -18,7 +18,8 @@ public static class TieredTopics
     /// <summary>
     /// The regions from which this one may repair its objects, the home first. A replica that still has to be cut is none, because it may have other records. But it needs repairs
     /// itself to find out where to cut. Its broker refuses batches that are not those of its manifest.
+    /// A removed mirror counts until it is deleted, which waits for the repair.
     /// </summary>
     public static IReadOnlyList<RegionId> RepairSources(FederatedTopic topic, RegionId region) => !topic.IsIn(region) ? []
-        : [.. topic.Mirrors.Where(mirror => !topic.IsCutDue(mirror)).Prepend(topic.Home).Where(other => other != region)];
+        : [.. topic.Replicas().Where(mirror => !topic.IsCutDue(mirror)).Prepend(topic.Home).Where(other => other != region)];
 }

@@ -217,6 +217,18 @@ public sealed class MirrorDeletions
             yield return All.One(DivergedMirrors.NoteIfDiverged(topic, _machine.Region, ends));
             yield return new Fail($"{topic.Home} lacks its records of partition {lacked.Partition} from offset {lacked.From} on");
         }
+
+        yield return All.One(TieredTopics.IsOn(topic.Configs) && !topic.IsOnKafka(topic.Home) ? CheckStore(topic) : []);
+    }
+
+    private static IEnumerable<RegionCall> CheckStore(FederatedTopic topic)
+    {
+        var check = new StoreCheck(topic) { MayFail = true };
+        yield return check;
+        if ((check.Failure is { } failure ? $"cannot check its object store ({failure.Message})" : check.Result) is { } why)
+        {
+            yield return new Fail($"{topic.Home} {why}, so this may be the only copy");
+        }
     }
 
     private IEnumerable<RegionCall> Note(FederatedTopic topic, FormerMirrorState state)

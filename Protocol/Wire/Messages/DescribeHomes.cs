@@ -8,6 +8,10 @@ public sealed partial class DescribeHomesRequest
 {
     [Field("0+", Meaning = Meaning.TopicId)]
     public List<Guid> Topics { get; set; } = [];
+
+    /// <summary>Asks for <see cref="DescribeHomesResponse.TopicHome.CompletePartitions"/>. Leaders then list their objects.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+")]
+    public bool ChecksStore { get; set; }
 }
 
 /// <summary>The answer to <see cref="DescribeHomesRequest"/>, without the topics that the cluster does not have.</summary>
@@ -46,5 +50,9 @@ public sealed partial class DescribeHomesResponse
         /// <summary>When a client last changed the topic's settings; 0 if none has, and -1 from older versions.</summary>
         [Field("0+", Tag = 2, Tagged = "0+")]
         public long SettingsChangedMs { get; set; } = -1;
+
+        /// <summary>The partitions that this broker leads, and whose records are on its disk or were just found in the store.</summary>
+        [Field("0+", Tag = 3, Tagged = "0+")]
+        public List<int> CompletePartitions { get; set; } = [];
     }
 }

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Removal;
 using Federation.Core.Verification;
 using static Tests.Unit.Homes.OrdersLedger;
 
@@ -43,6 +44,25 @@ public sealed class RemovedMirrorTests
         _ = new ReplicaChecks(_driver.Machine, new HomeTasks(_driver.Machine, compares: true));
         _driver.Run(_ledger, seconds: 3, Answer);
         Assert.True(IsDeleted);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void That_of_a_tiered_topic_stays_for_repairs_until_the_home_has_found_its_objects(bool answers)
+    {
+        var ledger = new OrdersLedger(new() { [TieredTopics.Setting] = "true" });
+        ledger.Do(new FederationCommand.RemoveMirror("demo", "orders", "us"));
+        _ledger.Image = ledger.Image;
+        _ = new MirrorDeletions(_driver.Machine);
+        object answer = answers ? "lacks an object" : new RegionFailure("no answer");
+        _driver.Run(_ledger, seconds: 60, call => call is StoreCheck ? answer : Answer(call));
+        Assert.False(IsDeleted);
+        Assert.Equal([Ap, Us], TieredTopics.RepairSources(_ledger.Orders, Eu));
+
+        _driver.Run(_ledger, seconds: 3, Answer);
+        Assert.True(IsDeleted);
+        Assert.Equal([Ap], TieredTopics.RepairSources(_ledger.Orders, Eu));
     }
 
     private object? Answer(RegionCall call) => call switch

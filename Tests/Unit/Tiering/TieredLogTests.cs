@@ -36,6 +36,33 @@ public class TieredLogTests
     }
 
     [Fact]
+    public async Task A_leader_calls_its_log_complete_only_while_the_store_has_its_objects()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(3);
+        await node.UntilAllIsRemoteAsync();
+        var key = RemoteKeys.Records(node.Partition.History.Tier!.Id, node.Partition.History.Tier.Status.Manifest!.Segments[0].Name);
+        var content = (await node.GetAsync(key, Cancel))!.Content;
+        await node.DeleteAsync([key], Cancel);
+
+        await Wait.UntilAsync(async () =>
+        {
+            Assert.False(await IsCompleteAsync());
+            return node.Partition.History.Tier.Status.DamagedCount == 1;
+        });
+        Assert.False(await IsCompleteAsync());
+
+        await node.PutAsync(key, content, Cancel);
+        await Wait.UntilAsync(IsCompleteAsync);
+
+        async Task<bool> IsCompleteAsync()
+        {
+            var request = new DescribeHomesRequest { Topics = [node.TopicId], ChecksStore = true };
+            return (await node.Broker.Call<DescribeHomesRequest, DescribeHomesResponse>(0, request)).Topics[0].CompletePartitions is [0];
+        }
+    }
+
+    [Fact]
     public async Task A_transaction_whose_end_was_lost_with_the_disk_does_not_block_consumers()
     {
         await using var node = await TieredNode.StartAsync();

@@ -90,6 +90,13 @@ internal sealed class GroupSettingsMirror
         var own = ByKey(reader.Result);
         source.Clusters = [.. other.Clusters, .. reader.Result.Clusters];
 
+        // An old disk brings former values back. They must not count as changes of clients.
+        bool MayBeOld(string cluster) => (other.Positions.GetValueOrDefault(cluster), source.Positions.GetValueOrDefault(cluster))
+            is ({ } now, { } last) ? now.MayLack(last) : !before.Contains(cluster);
+        var old = other.Clusters.Where(MayBeOld).ToList();
+        keys.FindAll(key => old.Contains(image.PlacementOf(source.Region, QualifiedName.Parse(key.Group).Tenant)))
+            .ForEach(key => source.Values.Remove(key));
+
         // A restart can be shorter than the time between two rounds.
         foreach (var (cluster, position) in other.Positions.Concat(reader.Result.Positions))
         {

@@ -74,6 +74,26 @@ public sealed class GroupSettingsMirrorTests
         Assert.Equal(0, Changes() + Changes());
     }
 
+    [Theory]
+    [InlineData("a client has changed it", 3, true, true)]
+    [InlineData("a client has changed it while the link was down", 3, false, true)]
+    [InlineData("an old disk", 4, true, false)]
+    [InlineData("a client has changed it on Apache Kafka", null, true, true)]
+    [InlineData("Apache Kafka may have an old disk", null, false, false)]
+    public void Another_value_is_taken_only_from_a_cluster_that_has_lost_nothing(string why, int? epoch, bool answers, bool isTaken)
+    {
+        var (ledger, machine) = (new OrdersLedger(), new RegionMachine(new("eu"), 8));
+        _ = new GroupSettingsMirror(machine);
+        RegionSettings With(string value, int? at) =>
+            new(["us"], [new("demo.g", "x", value)], [], []) { Positions = at is null ? [] : new() { ["us"] = new(at.Value, 50) } };
+
+        var first = With("a", epoch is null ? null : 3);
+        RegionSettings[] rounds = [first, first, answers ? first : new([], [], [], []), With("b", epoch)];
+        var changes = rounds.Sum(other => RunRound(machine, ledger.Image, call =>
+            call is ReadRegionSettings { Region.Name: "us" } ? other : WithSetting(call) ?? Answer(call, new(3, 50))));
+        Assert.True(changes == (isTaken ? 1 : 0), $"{why}: {changes} changes");
+    }
+
     /// <summary>Returns how often the region has changed a group's settings.</summary>
     private static int RunRound(RegionMachine machine, FederationImage image, Func<RegionCall?, object?> answer)
     {

@@ -7,6 +7,7 @@ using Federation.Control.Peers;
 using Federation.Control.Regions;
 using Federation.Control.Tenants;
 using Federation.Control.Topics;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Regions;
@@ -370,9 +371,11 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
 
     /// <summary>Waits until a topic that was written to the ledger has its home and its mirrors.</summary>
     /// <param name="hasRecords">Whether the topic existed before these mirrors. Then they are complete when they have caught up.</param>
-    internal async Task<ControlOutcome> CompleteAsync(FederatedTopic topic, CancellationToken cancel, bool hasRecords = false)
+    /// <param name="bundle">See <see cref="MirrorCatchUp.Bundle"/>.</param>
+    internal async Task<ControlOutcome> CompleteAsync(
+        FederatedTopic topic, CancellationToken cancel, bool hasRecords = false, FederatedBundle? bundle = null)
     {
-        var catchUp = hasRecords ? new MirrorCatchUp(topic, options.PeerOf, options.Clock) : null;
+        var catchUp = hasRecords ? new MirrorCatchUp(topic, options.PeerOf, options.Clock) { Bundle = bundle } : null;
         var isReady = await IsReadyInTimeAsync(topic, catchUp, cancel).ConfigureAwait(false);
         var description = await DescribeAsync(topic, cancel).ConfigureAwait(false);
 

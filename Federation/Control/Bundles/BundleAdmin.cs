@@ -190,7 +190,8 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
         var changed = (image.FindBundle(tenant, name) is { } bundle ? image.MembersOf(bundle) : []).Select(member => (Member: member, Old: before.Topics.GetValueOrDefault(member.ClusterName)))
             .Where(static topic => topic.Old?.Failover != topic.Member.Failover || topic.Member.Mirrors.Any(region => !topic.Old.IsIn(region)))
             .Select(static topic => topic.Member with { Mirrors = topic.Member.Mirrors.RemoveAll(region => topic.Old?.IsIn(region) == true) });
-        var late = Array.Find(await Task.WhenAll(changed.Select(topic => control.CompleteAsync(topic, cancel, hasRecords: true))).ConfigureAwait(false), static outcome => !outcome.IsComplete);
+        var completing = changed.Select(topic => control.CompleteAsync(topic, cancel, hasRecords: true, before.BundleOf(topic)));
+        var late = Array.Find(await Task.WhenAll(completing).ConfigureAwait(false), static outcome => !outcome.IsComplete);
         if (await ListAsync(tenant, name, cancel).ConfigureAwait(false) is not [var described])
         {
             return NotFound(tenant, name);

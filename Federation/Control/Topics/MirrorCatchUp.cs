@@ -1,4 +1,5 @@
 using Federation.Control.Regions;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Hosting;
 using Kernel.Ids;
@@ -15,6 +16,12 @@ internal sealed class MirrorCatchUp(FederatedTopic topic, Func<RegionId, IRegion
 {
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>
+    /// The bundle that already had the topic; null for none. Its groups are not waited for: they read their offsets from the home, and
+    /// those of transactions are not copied.
+    /// </summary>
+    public FederatedBundle? Bundle { get; init; }
 
     /// <summary>What is still missing, for the operator; null if nothing is.</summary>
     public string? Missing { get; private set; }
@@ -62,7 +69,7 @@ internal sealed class MirrorCatchUp(FederatedTopic topic, Func<RegionId, IRegion
     private async Task OffsetsAsync(RegionId region, Dictionary<int, long> ends, CancellationToken cancel)
     {
         Missing = $"the committed offsets of {topic.Home} and {region} are not compared yet";
-        var wanted = (await ReadAsync(topic.Home, cancel).ConfigureAwait(false))
+        var wanted = (await ReadAsync(topic.Home, cancel).ConfigureAwait(false)).Where(group => Bundle?.HasId(group.Key) != true)
             .SelectMany(group => PositionsOf(group.Value).Select(at => (Group: group.Key, at.Partition, Offset: Math.Min(at.Offset, ends.GetValueOrDefault(at.Partition))))).ToList();
         while (wanted.Count > 0)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Control;
 using Federation.Control.Topics;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Hosting;
@@ -59,6 +60,25 @@ public sealed class TopicCommandsTests
         Assert.False(waiting.IsCompleted);
         time.Advance(TimeSpan.FromSeconds(1));
         await waiting;
+    }
+
+    [Theory]
+    [InlineData("bill", true)]
+    [InlineData("other", false)]
+    public async Task A_further_mirror_of_a_bundle_waits_only_for_the_groups_outside_it(string prefix, bool isComplete)
+    {
+        var home = new FakeRegion("eu") { Groups = [Billing("eu", 10, members: 0)] };
+        var mirror = new FakeRegion("us") { Mirrors = [new("demo.t", 0, "eu", "us", MirrorState.Following, 30, 30, 0, null)] };
+        var topic = new FederatedTopic(new("demo"), "t", 1, new("eu"), [new("us")], 1, ImmutableSortedDictionary<string, string>.Empty);
+        var catchUp = new MirrorCatchUp(topic, region => region == topic.Home ? home : mirror, new Clock(new FakeTimeProvider()))
+        {
+            Bundle = new FederatedBundle(topic.Tenant, "app", prefix, ["t"]),
+        };
+        using var stop = new CancellationTokenSource();
+        var waiting = catchUp.WaitAsync(stop.Token);
+        await stop.CancelAsync();
+        await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Assert.Equal(isComplete ? null : "us does not have the committed offsets of group billing yet", catchUp.Missing);
     }
 
     [Fact]

@@ -70,6 +70,9 @@ public sealed record MirrorOptions
     /// <inheritdoc cref="OffsetProblems"/>
     internal Groups.RecentImports RecentImports { get; } = new();
 
+    /// <inheritdoc cref="Groups.FirstArrivals"/>
+    internal Groups.FirstArrivals FirstArrivals { get; } = new();
+
     /// <summary>Windows, intervals and back-offs.</summary>
     public MirrorSettings Settings { get; init; } = new();
 

@@ -189,7 +189,8 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             [
                 .. from commit in @group
                    where !_stored.IsOvertaken(commit, CommitRules.HighestReplaced(commit, _options.View.Image, _options.Region))
-                   let decision = _stored.Decide(commit, ends.GetValueOrDefault((commit.Topic, commit.Partition), -1))
+                   let end = ends.GetValueOrDefault((commit.Topic, commit.Partition), -1)
+                   let decision = _stored.Decide(_options.FirstArrivals.Note(commit), end)
                    select (commit, decision.Store, decision.IsPending),
             ];
             changesOffsets = decided.Exists(one => _stored.ChangesOffset(one.Store));
@@ -201,6 +202,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             _options.OffsetProblems.ReportMembers(group.Key, $"{_cluster.Cluster}", _options.Clock.Monotonic);
         }
 
+        decided.FindAll(one => error == ErrorCode.None && !one.IsPending).ForEach(one => _options.FirstArrivals.Forget(one.Commit));
         return error switch
         {
             ErrorCode.None => decided.Where(static one => one.IsPending).Select(static one => one.Commit with { IsStored = one.Commit.IsStored || one.Store is not null }),

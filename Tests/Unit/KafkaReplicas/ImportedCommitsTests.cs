@@ -1,6 +1,7 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
+using Federation.Mirror.Groups;
 using Tests.Unit.Homes;
 
 namespace Tests.Unit.KafkaReplicas;
@@ -23,6 +24,21 @@ public sealed class ImportedCommitsTests
             displaced.Note(next);
             Assert.Empty(displaced.All);
         }
+    }
+
+    [Theory]
+    [InlineData(9_000, 55)]
+    [InlineData(9_500, 41)]
+    public void A_waiting_copy_that_arrives_again_stays_older_than_the_commits_since_its_first_arrival(long secondMs, long expected)
+    {
+        var (commits, arrivals) = (new ImportedCommits(), new FirstArrivals());
+        arrivals.Note(Commit with { Offset = 41, CommittedMs = 9_000, ReceivedAt = new(20) });
+        commits.Note(Commit with { Offset = 55, CommittedMs = 1_100 }, madeAfter: new(30));
+
+        // Another region returns the client's own commit.
+        arrivals.Forget(arrivals.Note(Commit with { Offset = 55, CommittedMs = 1_100, ReceivedAt = new(35) }));
+        var second = arrivals.Note(Commit with { Offset = 41, CommittedMs = secondMs, ReceivedAt = new(40) });
+        Assert.Equal(expected, commits.Decide(second, end: 60).Store!.Offset);
     }
 
     [Fact]

@@ -3,13 +3,18 @@ using System.Runtime.CompilerServices;
 using Broker.Core.Bundles;
 using Broker.Core.Groups;
 using Broker.Node;
+using Broker.Node.Apis;
 using Broker.Node.Cluster;
+using Broker.Node.Partitions;
 using Broker.Stores;
 using Federation.Core.Bundles;
 using Hosting;
 using Microsoft.Extensions.Logging;
+using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Network;
 using Tests.Simulation.Federated.Runtime;
+using AnsweredPartition = Protocol.Wire.Messages.ListOffsetsResponse.ListOffsetsTopicResponse.ListOffsetsPartitionResponse;
+using AskedPartition = Protocol.Wire.Messages.ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition;
 
 namespace Tests.Simulation.Federated;
 
@@ -22,6 +27,10 @@ internal static class KafkaStandIn
     private const int InnerPort = 19093;
     private const int FirstPrivateKey = 20_000;
     private const int UnusedSlots = 32;
+    private const int DebuggingReplica = -2;
+
+    // A broker answers a request for the latest offsets at once, so no other request comes in between.
+    private static bool _asksForLogEnd;
 
     /// <summary>Kafka's commits have no fencing epoch.</summary>
     [Hook(typeof(CommittedOffset), "get_FencingEpoch")]
@@ -31,6 +40,18 @@ internal static class KafkaStandIn
     [Hook(typeof(CommitLogs), nameof(CommitLogs.IsLog))]
     public static bool IsCommitLog(string topic) =>
         !Scheduler.Current.Process.IsKafka && FederatedBundle.IsLog(topic.AsSpan(topic.IndexOf('.') + 1));
+
+    [Hook(typeof(ListOffsetsApi), "HandleAsync", OnlyObserves = true)]
+    public static void NoteAsker(object api, object context, ListOffsetsRequest request) =>
+        _asksForLogEnd = Scheduler.Current.Process.IsKafka && request.ReplicaId == DebuggingReplica;
+
+    /// <summary>Kafka tells a debugger where the log ends, with the records that are not committed yet.</summary>
+    [Hook(typeof(ListOffsetsApi), "At")]
+    public static AnsweredPartition OffsetFor(AskedPartition asked, Partition partition, long offset)
+    {
+        offset = _asksForLogEnd && asked.Timestamp == ListOffsetsApi.Latest ? partition.LogEndOffset : offset;
+        return new() { PartitionIndex = asked.PartitionIndex, Offset = offset, LeaderEpoch = partition.EpochAt(offset) };
+    }
 
     internal static async Task<BrokerNode> StartAsync(Machine machine, World world, ILogger logger, CancellationToken cancel)
     {

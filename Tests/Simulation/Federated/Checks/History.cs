@@ -80,6 +80,9 @@ internal sealed partial class Write(int id, TopicPlan topic, int partition, int 
     /// <summary>The operator has asked to delete it, or its topic.</summary>
     public bool MayBeDeleted { get; set; }
 
+    /// <summary>The operator has deleted the records before this offset, which may include an earlier attempt of this write.</summary>
+    public long DeletedBefore { get; set; }
+
     /// <summary>No region may have it after the round.</summary>
     public bool MustBeDeleted { get; set; }
 

@@ -88,7 +88,7 @@ internal sealed class ReplicaChecks(World world)
     /// <summary>Each region compacts at its own time, and a failover can undo a deletion.</summary>
     private List<Stored> Latest(List<Stored> log) =>
     [
-        .. log.Where(one => !world.History.Writes[one.Id].MayBeDeleted)
+        .. log.Where(one => world.History.Writes[one.Id] is { MayBeDeleted: false } write && one.Offset >= write.DeletedBefore)
             .GroupBy(one => (one.Partition, world.History.Writes[one.Id] is { Topic.IsCompacted: true } write ? write.Key : one.Offset))
             .Select(static same => same.Last()),
     ];

@@ -178,6 +178,7 @@ internal sealed class Round(World world)
         foreach (var write in world.History.Writes.Where(write => write.Topic == topic))
         {
             write.MayBeDeleted |= isDeleted || write.Offset < DeletedBefore[write.Partition];
+            write.DeletedBefore = Math.Max(write.DeletedBefore, DeletedBefore[write.Partition]);
         }
     }
 

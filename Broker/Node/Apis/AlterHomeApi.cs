@@ -79,7 +79,7 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
         }
 
         // Lower the groups' offsets first. If that fails, the records are still there, and the control node sends the same request again.
-        if (await LowerOffsetsAsync(topic, request.Cuts).ConfigureAwait(false) is var error and not ErrorCode.None)
+        if (await LowerOffsetsAsync(topic, request).ConfigureAwait(false) is var error and not ErrorCode.None)
         {
             return Refused(error, $"The offsets that groups have committed beyond the new end of topic {topic.Name} cannot be lowered now: {error}.");
         }
@@ -130,15 +130,15 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
         return refusal;
     }
 
-    private async ValueTask<ErrorCode> LowerOffsetsAsync(Topic topic, List<AlterHomeRequest.PartitionCut> cuts)
+    private async ValueTask<ErrorCode> LowerOffsetsAsync(Topic topic, AlterHomeRequest request)
     {
-        if (groups is null || cuts.Count == 0)
+        if (groups is null || request is { Cuts: [], HighestCommits: [] })
         {
             return ErrorCode.None;
         }
 
-        var ends = new Dictionary<int, long>();
-        cuts.ForEach(cut => ends[cut.Index] = cut.Offset);
+        var ends = request.HighestCommits.Index().Where(static end => end.Item >= 0).ToDictionary();
+        request.Cuts.ForEach(cut => ends[cut.Index] = cut.Offset);
         return await groups.LowerOffsetsAsync(new(topic.Name, topic.Id), ends).ConfigureAwait(false);
     }
 

@@ -15,12 +15,12 @@ internal static class HomeChanges
 {
     /// <summary>
     /// Changes many topics with one request to each broker, and completes their calls. The result stays null for a call that needs
-    /// <see cref="AlterOne"/>: it removes records, a broker has to wait for it, or a broker has an older version.
+    /// <see cref="AlterOne"/>: it removes records or lowers offsets, a broker has to wait for it, or a broker has an older version.
     /// </summary>
     /// <param name="brokers">Has found the topics.</param>
     public static IEnumerable<RegionCall> AlterMany(ClusterBrokers brokers, IEnumerable<AlterHome> calls)
     {
-        var changes = calls.Where(static call => call is { Cuts: [], Task.DeletesMirror: false })
+        var changes = calls.Where(static call => call is { Cuts: [], Task: { DeletesMirror: false, HighestCommits: null } })
             .DistinctBy(static call => call.TopicId).ToList();
         if (changes.Count == 0)
         {
@@ -62,6 +62,7 @@ internal static class HomeChanges
             NeedsLease = call.Task.NeedsLease,
             LastFailover = call.Task.LastFailover,
             DeletesMirror = call.Task.DeletesMirror,
+            HighestCommits = [.. call.Task.HighestCommits ?? []],
         };
 
         // Brokers of an older version accept writes without a lease, and do not know version 1.

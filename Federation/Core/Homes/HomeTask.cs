@@ -22,6 +22,9 @@ public sealed record HomeTask(RegionId? HomeRegion, long FencingEpoch, HomeStep 
     /// <summary>The cluster deletes its replica, unless it has become the home or has a higher fencing epoch. It then answers with UNKNOWN_TOPIC_ID.</summary>
     public bool DeletesMirror { get; init; }
 
+    /// <inheritdoc cref="Protocol.Wire.Messages.AlterHomeRequest.HighestCommits"/>
+    internal IReadOnlyList<long>? HighestCommits { get; init; }
+
     /// <summary>The task of a region's cluster for a topic; null if there is nothing to do. Pure.</summary>
     public static HomeTask? Of(FederatedTopic topic, RegionId region) => topic.Move switch
     {

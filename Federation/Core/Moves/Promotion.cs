@@ -3,6 +3,7 @@ using Federation.Core.ClusterCalls;
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Protocol.Wire;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.Moves;
@@ -17,6 +18,7 @@ internal sealed class Promotion(RegionMachine machine, FederatedBundle? bundle, 
     {
         var (first, replicas) = (members[0], new Dictionary<Guid, ReplicaState>());
         yield return All.One(CheckDisks(replicas));
+        yield return new All(members.Select(member => LowerOffsets(member, replicas.GetValueOrDefault(member.Id))), HomeUnit.MembersAtOnce);
         yield return bundle is not null && first.Topic.HasCut() ? All.One(CommitCut(bundle))
             : new All(members.Select(member => CommitKnown(member.Topic, replicas.GetValueOrDefault(member.Id))), HomeUnit.MembersAtOnce);
 
@@ -76,6 +78,27 @@ internal sealed class Promotion(RegionMachine machine, FederatedBundle? bundle, 
         var isEndFinal = topic is { IsPromoting: true, Move.IsFailover: false } && !topic.IsOnKafka(topic.Move.From);
         return hasHadNoWrites && isEndFinal && member.IsBeyondFence(replica.Ends)
             ? $"{machine.Region} had records that {topic.Move!.From} had not" : null;
+    }
+
+    /// <summary>
+    /// A home can lose the end of a log and keep its groups, whose state is on other disks. They would skip the next records (rule N9).
+    /// </summary>
+    private IEnumerable<RegionCall> LowerOffsets(MemberState member, ReplicaState? replica)
+    {
+        var (topic, region) = (member.Topic, machine.Region);
+        if (topic.Move is not { IsRestore: true } restore || topic.IsOnKafka(region)
+            || (replica?.Source, replica?.FencingEpoch) != (region.Name, topic.FencingEpoch))
+        {
+            yield break;
+        }
+
+        List<long> ends = [.. replica!.Ends.Select((end, i) => Math.Max(end, restore.FencedEnds.ElementAtOrDefault(i)))];
+        var lower = new AlterHome(member.Id, new(region, topic.FencingEpoch, HomeStep.None, []) { HighestCommits = ends }, []);
+        yield return lower;
+        if (lower.Result.Error != ErrorCode.None)
+        {
+            yield return member.Refused(lower.Result.Message ?? $"{lower.Result.Error}");
+        }
     }
 
     private IEnumerable<RegionCall> CommitKnown(FederatedTopic topic, ReplicaState? replica)

@@ -36,7 +36,10 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
 
         var tail = new CommitLogTail(log, removed.To);
         yield return All.One(tail.ReadFrom(removed.From));
-        if (new LoggedOffsets(bundle, machine.Image.IdsOf(bundle)).Before(tail.Records).ToList() is { Count: > 0 } before)
+        var offsets = new LoggedOffsets(bundle, machine.Image.IdsOf(bundle));
+
+        // A home with an old disk can lack transactions that a checkpoint has replaced here. Then the offsets before them are unknown.
+        if ((tail.From > removed.From ? offsets.Removals(tail.Records) : offsets.Before(tail.Records)).ToList() is { Count: > 0 } before)
         {
             yield return new BundleCall.ReplaceOffsets(before);
         }

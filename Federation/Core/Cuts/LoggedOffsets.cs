@@ -30,9 +30,22 @@ internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> m
 
     /// <summary>The offsets that the groups had before the first of some transactions, each with the time of its commit.</summary>
     public IEnumerable<(GroupOffset Offset, long CommittedMs)> Before(IEnumerable<LoggedRecord> records) =>
-        records.Where(static record => !record.IsCheckpoint).SelectMany(static record => record.Value.Offsets)
-            .Where(offset => members.Contains(offset.TopicId) && bundle.HasIdOnCluster(offset.Group)).DistinctBy(static offset => (offset.Group, offset.TopicId, offset.Index))
-            .Select(static first => (new GroupOffset { Group = first.Group, Topic = first.Topic, TopicId = first.TopicId, Index = first.Index, Offset = first.PreviousOffset }, first.PreviousMs));
+        FirstIn(records.Where(static record => !record.IsCheckpoint))
+            .Select(static first => (At(first, first.PreviousOffset), first.PreviousMs));
+
+    /// <summary>
+    /// Like <see cref="Before"/>, but takes the offsets away, also those of checkpoints. A region that becomes the home gets them again
+    /// from the transactions that were kept.
+    /// </summary>
+    public IEnumerable<(GroupOffset Offset, long CommittedMs)> Removals(IEnumerable<LoggedRecord> records) =>
+        FirstIn(records).Select(static first => (At(first, -1), 0L));
+
+    private static GroupOffset At(GroupOffset key, long offset) =>
+        new() { Group = key.Group, Topic = key.Topic, TopicId = key.TopicId, Index = key.Index, Offset = offset };
+
+    private IEnumerable<GroupOffset> FirstIn(IEnumerable<LoggedRecord> records) => records.SelectMany(static record => record.Value.Offsets)
+        .Where(offset => members.Contains(offset.TopicId) && bundle.HasIdOnCluster(offset.Group))
+        .DistinctBy(static offset => (offset.Group, offset.TopicId, offset.Index));
 
     private static GroupOffset Copy(GroupOffset from, long committedMs) => new()
     {

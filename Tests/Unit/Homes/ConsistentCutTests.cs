@@ -69,6 +69,24 @@ public sealed class ConsistentCutTests
         Assert.Equal(replayFrom, Assert.Single(driver.Calls.OfType<BundleCall.AppendCheckpoint>()).Checkpoint.ReplayFrom);
     }
 
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(1, -1)]
+    public void No_offset_of_a_removed_transaction_stays_although_its_record_is_deleted(long removedFrom, long expected)
+    {
+        var (ledger, driver) = (new OrdersLedger(), new MachineDriver(OrdersLedger.Us));
+        ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        ledger.Do(new FederationCommand.NoteHome("demo", "__bundle_commits.app-", Other));
+        var transaction = Commit(2, Range(OrdersLedger.OrdersId, "demo.orders", -1, 3)).Value;
+        transaction.Offsets.Add(new() { Group = "demo.app-group", TopicId = OrdersLedger.OrdersId, Offset = 3, PreviousOffset = 1 });
+        var batch = CommitLog.ToBatch(CommitLog.Encode(transaction), 0);
+        RecordBatch.PatchOffsets(batch, 2, 0);
+        driver.Run(ledger, seconds: 0, static _ => null);
+        driver.Machine.Start(CutSteps.UndoOffsets(driver.Machine, ledger.Image.Topics[Bundle.LogClusterName], new(0, removedFrom, 3)));
+        driver.Run(ledger, seconds: 0, call => call is BundleCall.ReadRecords ? (batch, 2L) : null);
+        Assert.Equal(expected, Assert.Single(Assert.Single(driver.Calls.OfType<BundleCall.ReplaceOffsets>()).Offsets).Offset.Offset);
+    }
+
     [Fact]
     public void A_record_that_a_former_coordinator_repeats_late_brings_no_older_offset_back()
     {

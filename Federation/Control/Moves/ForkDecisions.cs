@@ -52,6 +52,8 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
             : !discard && now.Fork is { State: not ForkState.Reconciling, Missing: { Count: > 0 } missing }
                 ? (FederationError.Conflict, $"{now.Fork.Reconciled.Sum(static range => range.Appended)} records of {fork} are appended, but {now.Fork.Region} has lost "
                     + $"{missing.Sum(static range => range.To - range.From)}; `fed moves` shows which", null)
+            : now.Fork.State == ForkState.Kept
+                ? (FederationError.Conflict, $"{now.Fork.Region} has further records of {fork}. Check `fed moves`, and try again", null)
             : (FederationError.None, null, Describe(now.Topic, now.Fork));
     }
 

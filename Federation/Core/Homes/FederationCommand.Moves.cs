@@ -99,7 +99,11 @@ public abstract partial record FederationCommand
     public sealed record SettleFork(string Tenant, string Name, string Fork, bool Discard) : OfMove(Tenant, Name);
 
     /// <summary>The home has appended the fork's records of a partition to the topic.</summary>
-    public sealed record NoteReconciled(string Tenant, string Name, string Fork, ReconciledRange Range) : OfMove(Tenant, Name);
+    public sealed record NoteReconciled(string Tenant, string Name, string Fork, ReconciledRange Range) : OfMove(Tenant, Name)
+    {
+        /// <summary>The offsets that the home has read. A fork on Apache Kafka can grow meanwhile. Null from older versions.</summary>
+        public OffsetRange? Read { get; init; }
+    }
 
     /// <summary>The region that kept the fork has deleted the fork's topic.</summary>
     public sealed record NoteDiscarded(string Tenant, string Name, string Fork) : OfMove(Tenant, Name);

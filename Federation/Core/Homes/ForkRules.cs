@@ -79,6 +79,7 @@ public static class ForkRules
         FederationCommand.SettleFork settle => Settle(topic, settle),
         FederationCommand.NoteReconciled note
             => Find(topic, note.Fork) is { State: ForkState.Reconciling } fork && fork.Reconciled.All(range => range.Partition != note.Range.Partition)
+                && (note.Read is null || !fork.Waiting().Any(range => IsOutside(range, note.Read)))
             ? Decided(topic, new FederationRecord.ForkReconciled(topic.Tenant.Name, topic.Name, note.Fork, note.Range)) : Unchanged(topic),
         FederationCommand.NoteDiscarded note => Find(topic, note.Fork) is { State: ForkState.Discarding }
             ? Decided(topic, new FederationRecord.ForkSettled(topic.Tenant.Name, topic.Name, note.Fork, ForkState.Discarded)) : Unchanged(topic),
@@ -142,6 +143,9 @@ public static class ForkRules
         $"Read {PlaceOf(fork)} with a consumer in {fork.Region}, and write the values that you still need to the topic again. "
         + "Transactions that the failover has aborted may begin before the fork: read these records in the topic, with read_uncommitted. It is not compacted while the fork waits. "
         + $"Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
+
+    private static bool IsOutside(OffsetRange range, OffsetRange read) =>
+        range.Partition == read.Partition && (range.From < read.From || range.To > read.To);
 
     private static string PlaceOf(TopicFork fork) => fork.InTopic is null ? fork.Topic : $"{fork.InTopic} from the offsets that `fed moves` shows";
 

@@ -48,8 +48,8 @@ public sealed class ForkSettlement
             }
 
             yield return new Log($"{topic.ClusterName} partition {done.Partition}: appended {done.Appended} records of {fork.Topic}; the topic already had {done.Present}");
-            yield return All.One(
-                Note(topic, new FederationCommand.NoteReconciled(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), done)));
+            var note = new FederationCommand.NoteReconciled(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), done);
+            yield return All.One(Note(topic, note with { Read = range }));
         }
     }
 

@@ -122,6 +122,27 @@ public sealed class LossRulesTests
     }
 
     [Theory]
+    [InlineData(20, 30, ForkState.Reconciled)]
+    [InlineData(20, 33, ForkState.Reconciling)]
+    [InlineData(18, 30, ForkState.Reconciling)]
+    public void A_fork_that_has_grown_is_not_reconciled_by_an_earlier_run(long from, long to, ForkState expected)
+    {
+        var note = new FederationCommand.NoteFork("demo", "orders", Eu, _ledger.Orders.FencingEpoch, [new(0, 20, 30)], "orders.fork")
+        {
+            IsInPlace = true,
+        };
+        var reconcile = new FederationCommand.SettleFork("demo", "orders", "orders.fork", Discard: false);
+        _ledger.Do(note);
+        _ledger.Do(reconcile);
+        _ledger.Do(note with { Ranges = [new(0, from, to)] });
+        _ledger.Do(reconcile);
+
+        _ledger.Do(new FederationCommand.NoteReconciled("demo", "orders", "orders.fork", new(0, 10, 0)) { Read = new(0, 20, 30) });
+
+        Assert.Equal(expected, Assert.Single(_ledger.Orders.Forks).State);
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_topic_is_not_deleted_while_a_fork_waits_and_then_its_forks_go_with_it(bool discard)

@@ -204,6 +204,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         {
             "fork-waiting" when finding.Subject.Name is "demo.app-output" or "demo.app-state" => ["moves discard "],
             "fork-waiting" => ["moves reconcile ", "moves discard "],
+            "mirror-diverged" when finding.Remedy.StartsWith("First save them", StringComparison.Ordinal) => [],
             "mirror-diverged" or "tenant-move-stuck" => ["moves discard "],
             "loss-open" => ["moves close "],
             "tenant-records-elsewhere" => ["tenant move demo "],

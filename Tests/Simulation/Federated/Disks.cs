@@ -36,6 +36,10 @@ internal static partial class Disks
     public static IEnumerable<int> RecordsOn(this World world, string cluster) =>
         world.BrokersOf(cluster).SelectMany(RecordsOf).Concat(RecordsIn(world.BucketOf(cluster)));
 
+    /// <summary>The ids of the records in one topic of a broker, which may be a fork.</summary>
+    public static IEnumerable<int> RecordsOfTopic(Machine machine, string clusterName) => FoldersOf(machine)
+        .Where(folder => Path.GetFileName(folder).TrimEnd([.. "0123456789"]) == $"{clusterName}-").SelectMany(RecordsIn);
+
     /// <summary>The folders beside and including those of the partitions.</summary>
     public static string[] FoldersOf(Machine machine) =>
         Path.Combine(machine.BrokerFolder, "logs") is var logs && Directory.Exists(logs) ? Directory.GetDirectories(logs) : [];

@@ -220,10 +220,18 @@ internal sealed class Round(World world)
         .SelectMany(one => OnAnyBroker(world.ClusterIn(one.From.Name))
             .Where(id => world.History.Writes[id].AcknowledgedMs > one.RejoinedMs));
 
-    /// <summary>The records of forks that stay in their replica on Apache Kafka. These need no loss report.</summary>
-    private IEnumerable<int> InForks(FederatedTopic topic) => topic.Forks.Where(static fork => fork.InTopic is not null)
-        .SelectMany(fork => OnAnyBroker(world.ClusterIn(fork.Region.Name)).Where(id => world.History.Writes[id] is var write
+    /// <summary>The records of forks that wait for a decision. These need no loss report.</summary>
+    private IEnumerable<int> InForks(FederatedTopic topic) => topic.Forks.SelectMany(fork =>
+        OnDisks(topic, fork).Where(id => world.History.Writes[id] is var write
             && fork.Waiting().Any(range => range.Partition == write.Partition && range.From <= write.Offset && write.Offset < range.To)));
+
+    private IEnumerable<int> OnDisks(FederatedTopic topic, TopicFork fork) => fork switch
+    {
+        { InTopic: not null } => OnAnyBroker(world.ClusterIn(fork.Region.Name)),
+        _ when fork.Waiting().Count == 0 => [],
+        _ => world.BrokersOf(world.ClusterIn(fork.Region.Name).Name)
+            .SelectMany(broker => Disks.RecordsOfTopic(broker, fork.ClusterNameOf(topic.Tenant))),
+    };
 
     /// <summary>The records on the target of the tenant's move, or in an old copy that the operator keeps.</summary>
     private IEnumerable<int> InKeptCopy(string region) =>

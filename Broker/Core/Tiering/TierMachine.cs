@@ -114,6 +114,9 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     /// <summary>Until when a listing for <see cref="WantCheck"/> shows that the store has all objects. Null while one is damaged.</summary>
     internal Instant? CompleteUntil => _repairs.Deadline is null ? _checkedUntil : null;
 
+    /// <summary>The segments whose sizes the next listing has to confirm. That costs a request each, so only a check asks for it.</summary>
+    internal IEnumerable<RemoteSegment> SegmentsToCheck => _isCheckWanted ? _manifest.Segments : [];
+
     internal TierBug Bug { get; set; }
 
     /// <summary>Lets a leader list its objects now, unless it has just done that for this purpose.</summary>

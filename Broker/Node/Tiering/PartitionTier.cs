@@ -209,6 +209,8 @@ internal sealed class PartitionTier
                 Machine.Uploaded(view, await UploadAsync(upload.Name, view, cancel).ConfigureAwait(false));
                 return;
             case TierAction.List:
+                var shortened = await ShortObjects.FindAsync(store, Id, Machine.SegmentsToCheck, cancel).ConfigureAwait(false);
+                shortened.ForEach(name => Machine.Damaged(name, Now));
                 Machine.Listed(view, await store.ListAsync(RemoteKeys.Folder(Id), cancel).ConfigureAwait(false), Now);
                 return;
             case TierAction.Repair repair:

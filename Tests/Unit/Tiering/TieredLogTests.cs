@@ -35,15 +35,17 @@ public class TieredLogTests
         Assert.Equal([0, 1, 2, 3, 4, 5, 6], await node.ConsumeAsync());
     }
 
-    [Fact]
-    public async Task A_leader_calls_its_log_complete_only_while_the_store_has_its_objects()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_leader_calls_its_log_complete_only_while_the_store_has_its_objects(bool isTruncated)
     {
         await using var node = await TieredNode.StartAsync();
         await node.ProduceAsync(3);
         await node.UntilAllIsRemoteAsync();
         var key = RemoteKeys.Records(node.Partition.History.Tier!.Id, node.Partition.History.Tier.Status.Manifest!.Segments[0].Name);
         var content = (await node.GetAsync(key, Cancel))!.Content;
-        await node.DeleteAsync([key], Cancel);
+        await (isTruncated ? node.PutAsync(key, content.AsMemory(..^1), Cancel) : node.DeleteAsync([key], Cancel));
 
         await Wait.UntilAsync(async () =>
         {

@@ -58,6 +58,10 @@ internal static class TakeOver
             var ids = present.Topics.ToDictionary(static topic => topic.Key, static topic => topic.Value.Id);
             yield return All.One(FindFenced(machine, ids, fenced));
             yield return new All(fenced.Values.Select(Promote), TopicsAtOnce);
+            foreach (var restore in RestoresOf(machine.Image, machine.Region, copy))
+            {
+                yield return new Execute(restore);
+            }
         }
 
         // A topic that has failed over since the move began is a mirror now.
@@ -69,6 +73,17 @@ internal static class TakeOver
         yield return new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, machine.Region, copy.Number));
         yield return new Log($"tenant {tenant} continues with its topics on {copy.Cluster}");
     }
+
+    /// <summary>
+    /// The repairs that <see cref="ReplicaChecks"/> would miss. A cluster refuses a second fence in the epoch of a failover, so such a
+    /// topic of the copy still looks like a sound home, although it may lack records.
+    /// </summary>
+    internal static IEnumerable<FederationCommand> RestoresOf(FederationImage image, RegionId region, OldCopy copy) =>
+        from entry in copy.Topics.Values
+        let topic = image.Topics.GetValueOrDefault(entry.Name)
+        where topic?.HomeId == entry.Id && topic.Home == region
+            && topic.FencingEpoch == entry.FencingEpoch && topic.LastFailover == entry.FencingEpoch
+        select RepairRules.Restore(topic, $"the tenant has taken over the copy on {copy.Cluster}");
 
     /// <summary>Finds the local topics that refuse writes, because a move has left them as its copies or as its fenced source.</summary>
     /// <param name="ids">The ids of some topics of the cluster, by name.</param>

@@ -74,6 +74,22 @@ public sealed class LastCopyTests
         Assert.Equal(maxBytes, copy.Configs.GetValueOrDefault("max.message.bytes"));
     }
 
+    [Fact]
+    public void A_topic_that_had_failed_over_before_its_copy_was_left_is_restored_once_at_a_take_over()
+    {
+        var ledger = new OrdersLedger();
+        ledger.FailOver(OrdersLedger.Us, [10, 10]);
+        var (orders, id) = (ledger.Orders, OrdersLedger.OrdersId);
+        var entry = new MovedTopic(orders.ClusterName, id, id, orders.FencingEpoch, IsMirror: false);
+        var entries = ImmutableSortedDictionary<string, MovedTopic>.Empty.Add(entry.Name, entry);
+        var old = new OldCopy(1, "us-2", ClusterKind.Federation, entries, ImmutableSortedDictionary<string, long>.Empty);
+        Assert.Empty(TakeOver.RestoresOf(ledger.Image, OrdersLedger.Eu, old));
+
+        ledger.Do(Assert.Single(TakeOver.RestoresOf(ledger.Image, OrdersLedger.Us, old)));
+        Assert.True(ledger.Orders.Move!.IsRestore);
+        Assert.Empty(TakeOver.RestoresOf(ledger.Image, OrdersLedger.Us, old));
+    }
+
     private static void Run(MachineDriver driver, IEnumerable<RegionCall> procedure, KafkaModel source, KafkaModel target)
     {
         driver.Machine.Start(procedure);

@@ -50,7 +50,9 @@ public sealed partial class AlterHomeRequest
     [Field("0+", Tag = 2, Tagged = "0+")]
     public bool DeletesMirror { get; set; }
 
-    /// <summary>By partition, the offsets to which those of groups are lowered. No records are removed. Older brokers ignore this.</summary>
+    /// <summary>
+    /// By partition, the offsets to which those of groups are lowered. No records are removed. Older brokers ignore this.
+    /// </summary>
     [Field("0+", Tag = 3, Tagged = "0+")]
     public List<long> HighestCommits { get; set; } = [];
 

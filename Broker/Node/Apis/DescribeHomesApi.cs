@@ -29,6 +29,7 @@ internal sealed class DescribeHomesApi(MetadataStore metadata, PartitionTable pa
     protected override ValueTask<DescribeHomesResponse?> HandleAsync(RequestContext context, DescribeHomesRequest request)
     {
         var answer = Describe(metadata.Image, partitions, request.Topics);
+        answer.ControllerIncarnationId = metadata.Image.Brokers.GetValueOrDefault(metadata.ControllerId)?.IncarnationId ?? default;
         foreach (var topic in request.ChecksStore ? answer.Topics : [])
         {
             topic.CompletePartitions =

@@ -90,19 +90,22 @@ internal sealed class GroupSettingsMirror
         var own = ByKey(reader.Result);
         source.Clusters = [.. other.Clusters, .. reader.Result.Clusters];
 
-        // An old disk brings former values back. They must not count as changes of clients.
-        bool MayBeOld(string cluster) => (other.Positions.GetValueOrDefault(cluster), source.Positions.GetValueOrDefault(cluster))
-            is ({ } now, { } last) ? now.MayLack(last) : !before.Contains(cluster);
-        var old = other.Clusters.Where(MayBeOld).ToList();
-        keys.FindAll(key => old.Contains(image.PlacementOf(source.Region, QualifiedName.Parse(key.Group).Tenant)))
-            .ForEach(key => source.Values.Remove(key));
-
         // A restart can be shorter than the time between two rounds.
+        var intact = new HashSet<string>();
         foreach (var (cluster, position) in other.Positions.Concat(reader.Result.Positions))
         {
-            before.ExceptWith(source.Positions.TryGetValue(cluster, out var last) && position.MayLack(last) ? [cluster] : []);
+            if (source.Positions.TryGetValue(cluster, out var last))
+            {
+                _ = position.MayLack(last) ? before.Remove(cluster) : intact.Add(cluster);
+            }
+
             source.Positions[cluster] = position;
         }
+
+        // An old disk brings former values back. They must not count as changes of clients.
+        var old = other.Clusters.Except(intact).Except(before).ToList();
+        keys.FindAll(key => old.Contains(image.PlacementOf(source.Region, QualifiedName.Parse(key.Group).Tenant)))
+            .ForEach(key => source.Values.Remove(key));
 
         _copied = _copied.RemoveRange(_copied.Keys.Where(key => own.GetValueOrDefault(key)?.Value != _copied[key]));
         source.AfterGap.IntersectWith(keys);

@@ -19,9 +19,14 @@ public sealed record RegionSettings(
 /// <param name="OffsetsId">The id of __consumer_offsets, or zero. It shows an empty disk whose log has grown as far as before.</param>
 public sealed record MetadataPosition(int Epoch, long End, Guid OffsetsId = default)
 {
+    /// <summary>The incarnation id of the active controller, or zero. It shows an old disk that has reached the same epoch again.</summary>
+    public Guid ControllerIncarnationId { get; init; }
+
     /// <summary>Whether the cluster may have returned with an empty or an old disk since an earlier reading.</summary>
-    internal bool MayLack(MetadataPosition earlier) =>
-        Epoch != earlier.Epoch || End < earlier.End || (earlier.OffsetsId != Guid.Empty && OffsetsId != earlier.OffsetsId);
+    internal bool MayLack(MetadataPosition earlier) => Epoch != earlier.Epoch || End < earlier.End
+        || IsReplaced(earlier.OffsetsId, OffsetsId) || IsReplaced(earlier.ControllerIncarnationId, ControllerIncarnationId);
+
+    private static bool IsReplaced(Guid earlier, Guid now) => earlier != Guid.Empty && now != earlier;
 }
 
 /// <summary>One setting of a group.</summary>

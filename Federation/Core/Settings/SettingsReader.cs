@@ -75,11 +75,16 @@ internal sealed class SettingsReader(FederationImage image, RegionId region, IRe
         {
             Limit = AnswerLimit / 3,
         };
+        var controller = new KafkaCall<DescribeHomesRequest, DescribeHomesResponse>(null, new(), 0) { Limit = offsets.Limit };
         MetadataPosition? position = null;
-        yield return All.Calls([MetadataLog.Read((epoch, end) => position = new(epoch, end)), offsets]);
+        yield return All.Calls([MetadataLog.Read((epoch, end) => position = new(epoch, end)), offsets, controller]);
         if (position is not null)
         {
-            Result.Positions[cluster] = position with { OffsetsId = offsets.Answer.Topics.FirstOrDefault()?.TopicId ?? default };
+            Result.Positions[cluster] = position with
+            {
+                OffsetsId = offsets.Answer.Topics.FirstOrDefault()?.TopicId ?? default,
+                ControllerIncarnationId = controller.Answer.ControllerIncarnationId,
+            };
         }
     }
 

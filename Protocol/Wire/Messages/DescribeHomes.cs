@@ -21,6 +21,10 @@ public sealed partial class DescribeHomesResponse
     [Field("0+")]
     public List<TopicHome> Topics { get; set; } = [];
 
+    /// <summary>New with each start of the active controller's process; zero if this broker does not know it.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Opaque)]
+    public Guid ControllerIncarnationId { get; set; }
+
     [KafkaStruct]
     public sealed partial class TopicHome
     {

@@ -16,13 +16,19 @@ public sealed class GroupSettingsMirrorTests
     [InlineData("an empty disk", 3, 4, true)]
     [InlineData("an empty disk that has got many topics again", 3, 51, true, true)]
     [InlineData("an old disk", 4, 51, true)]
-    public void It_is_copied_again_if_the_cluster_has_lost_it(string why, int epoch, long end, bool isCopied, bool hasNewId = false)
+    [InlineData("an old disk that has reached the same epoch again", 3, 51, true, false, true)]
+    public void It_is_copied_again_if_the_cluster_has_lost_it(
+        string why, int epoch, long end, bool isCopied, bool hasNewId = false, bool hasRestarted = false)
     {
         var ledger = new OrdersLedger();
         var (machine, copies) = (new RegionMachine(new("eu"), 8), 0);
         _ = new GroupSettingsMirror(machine);
-        var first = new MetadataPosition(3, 50, Guid.NewGuid());
-        foreach (var position in (MetadataPosition[])[first, first, new(epoch, end, hasNewId ? Guid.NewGuid() : first.OffsetsId)])
+        var first = new MetadataPosition(3, 50, Guid.NewGuid()) { ControllerIncarnationId = Guid.NewGuid() };
+        var last = new MetadataPosition(epoch, end, hasNewId ? Guid.NewGuid() : first.OffsetsId)
+        {
+            ControllerIncarnationId = hasRestarted ? Guid.NewGuid() : first.ControllerIncarnationId,
+        };
+        foreach (var position in (MetadataPosition[])[first, first, last])
         {
             copies += RunRound(machine, ledger.Image, call => Answer(call, position));
         }
@@ -78,17 +84,23 @@ public sealed class GroupSettingsMirrorTests
     [InlineData("a client has changed it", 3, true, true)]
     [InlineData("a client has changed it while the link was down", 3, false, true)]
     [InlineData("an old disk", 4, true, false)]
+    [InlineData("an old disk that has reached the same epoch again", 3, true, false, true)]
     [InlineData("a client has changed it on Apache Kafka", null, true, true)]
     [InlineData("Apache Kafka may have an old disk", null, false, false)]
-    public void Another_value_is_taken_only_from_a_cluster_that_has_lost_nothing(string why, int? epoch, bool answers, bool isTaken)
+    public void Another_value_is_taken_only_from_a_cluster_that_has_lost_nothing(
+        string why, int? epoch, bool answers, bool isTaken, bool hasRestarted = false)
     {
         var (ledger, machine) = (new OrdersLedger(), new RegionMachine(new("eu"), 8));
         _ = new GroupSettingsMirror(machine);
-        RegionSettings With(string value, int? at) =>
-            new(["us"], [new("demo.g", "x", value)], [], []) { Positions = at is null ? [] : new() { ["us"] = new(at.Value, 50) } };
+        RegionSettings With(string value, int? at, Guid id) => new(["us"], [new("demo.g", "x", value)], [], [])
+        {
+            Positions = at is null ? [] : new() { ["us"] = new(at.Value, 50) { ControllerIncarnationId = id } },
+        };
 
-        var first = With("a", epoch is null ? null : 3);
-        RegionSettings[] rounds = [first, first, answers ? first : new([], [], [], []), With("b", epoch)];
+        var incarnation = Guid.NewGuid();
+        var first = With("a", epoch is null ? null : 3, incarnation);
+        var last = With("b", epoch, hasRestarted ? Guid.NewGuid() : incarnation);
+        RegionSettings[] rounds = [first, first, answers ? first : new([], [], [], []), last];
         var changes = rounds.Sum(other => RunRound(machine, ledger.Image, call =>
             call is ReadRegionSettings { Region.Name: "us" } ? other : WithSetting(call) ?? Answer(call, new(3, 50))));
         Assert.True(changes == (isTaken ? 1 : 0), $"{why}: {changes} changes");
@@ -129,6 +141,8 @@ public sealed class GroupSettingsMirrorTests
         RegionCall.ReadKind => ClusterKind.Federation,
         KafkaCall<ApiVersionsRequest, ApiVersionsResponse> => new ApiVersionsResponse(),
         KafkaCall<MetadataRequest, MetadataResponse> => new MetadataResponse { Topics = [new() { TopicId = position.OffsetsId }] },
+        KafkaCall<DescribeHomesRequest, DescribeHomesResponse> =>
+            new DescribeHomesResponse { ControllerIncarnationId = position.ControllerIncarnationId },
         KafkaCall<DescribeQuorumRequest, DescribeQuorumResponse> => new DescribeQuorumResponse
         {
             Topics = [new() { Partitions = [new() { LeaderEpoch = position.Epoch, HighWatermark = position.End }] }],

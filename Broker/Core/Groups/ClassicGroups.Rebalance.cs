@@ -191,6 +191,19 @@ internal sealed partial class ClassicGroups
         RebalanceOrCompleteJoin(group);
     }
 
+    /// <summary>Removes all members at once, so that no generation begins for some of them.</summary>
+    public void RemoveAll(ClassicGroup group)
+    {
+        foreach (var member in group.Members.ToList())
+        {
+            AnswerWaiting(group, member, ErrorCode.UnknownMemberId);
+            group.Remove(member);
+        }
+
+        group.RemoveAllPending();
+        RebalanceOrCompleteJoin(group);
+    }
+
     /// <summary>Answers the waiting requests of a member that is being removed or replaced.</summary>
     private void AnswerWaiting(ClassicGroup group, ClassicMember member, ErrorCode error)
     {

@@ -21,6 +21,9 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
     private readonly ShareOffsets _shares;
     private Instant _nextExpiry;
 
+    // The cluster at the last step.
+    private GroupCluster _known = GroupCluster.Empty;
+
     /// <param name="ledger">The content of the log. From now on, only the machine may apply records to it.</param>
     /// <param name="now">The start of the stored members' sessions.</param>
     public GroupMachine(GroupLedger ledger, GroupSettings settings, Now now)
@@ -69,6 +72,12 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
     {
         (_table.Now, _table.Outbox) = (now, outbox);
         Handle(input);
+        if (_known != _table.Cluster)
+        {
+            RemoveMembersOfMovedBundles();
+            _known = _table.Cluster;
+        }
+
         while (_table.Deadlines.TakeDue(now.Monotonic) is { } deadline)
         {
             OnOver(deadline);
@@ -126,6 +135,27 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
             default:
                 Ensure.That(_offsets.TryHandle(input), "an input is of a known kind");
                 break;
+        }
+    }
+
+    /// <summary>
+    /// The members follow their bundle to its new home without leaving here. If it came back before their sessions end, the group would
+    /// wait for them.
+    /// </summary>
+    private void RemoveMembersOfMovedBundles()
+    {
+        static bool IsAway(Group group, GroupCluster cluster) => cluster.CommitLogs.WithPrefixOf(group.GroupId)?.HasAnotherHome == true;
+
+        foreach (var group in _table.Groups.Values.Where(one => !one.IsEmpty && IsAway(one, _table.Cluster) && !IsAway(one, _known)))
+        {
+            if (group is ModernGroup modern)
+            {
+                modern.Members.Subscriptions.Keys.ToList().ForEach(member => _modern.Remove(modern, member));
+            }
+            else
+            {
+                _classic.RemoveAll((ClassicGroup)group);
+            }
         }
     }
 

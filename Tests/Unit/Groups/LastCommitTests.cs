@@ -101,6 +101,35 @@ public sealed class LastCommitTests
         Assert.Equal(110, Stored);
     }
 
+    [Theory]
+    [InlineData(GroupType.Classic, false)]
+    [InlineData(GroupType.Classic, true)]
+    [InlineData(GroupType.Consumer, false)]
+    [InlineData(GroupType.Share, true)]
+    public void A_bundle_that_returns_does_not_wait_for_the_members_of_its_earlier_stay(GroupType type, bool restarts)
+    {
+        GroupListing Listed() =>
+            Assert.Single(_world.ReplyTo<GroupReply.Listed>(_world.Send(static request => new GroupInput.List(request)))!.Groups);
+
+        SetTopics(Orders, CommitLog);
+        Join(type, "old");
+        SetTopics(Orders with { Mirror = new("us", 2) }, CommitLog);
+        Assert.NotEqual(GroupState.Empty, Listed().State);
+        if (restarts)
+        {
+            _world.Restart();
+        }
+
+        SetTopics(Orders, CommitLog with { Mirror = new("us", 2) });
+        Assert.Equal((GroupState.Empty, 0), (Listed().State, Listed().ExpiredMembers));
+
+        _world.Restart();
+        SetTopics(Orders, CommitLog);
+        Assert.Equal(GroupState.Empty, Listed().State);
+        Join(type, "new");
+        Assert.Equal(GroupState.Stable, Listed().State);
+    }
+
     [Fact]
     public void A_commit_from_before_a_failover_does_not_win_because_its_clock_was_ahead()
     {

@@ -58,6 +58,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private long? _silentSinceMs;
     private Task<RegionReport>? _asking;
     private bool _hasMeasureFailed;
+    private bool _hasFailedAtOnce;
 
     public RegionId Region => region;
 
@@ -471,6 +472,12 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     /// </summary>
     private async Task ThrowIfSilentAsync(CancellationToken cancel)
     {
+        lock (_gate)
+        {
+            // A region that was starting may answer now, and the caller loses no time by asking again.
+            _latestAt = _hasFailedAtOnce ? null : _latestAt;
+        }
+
         if (await ReportAsync(cancel).ConfigureAwait(false) is { SilentSinceMs: not null } silent)
         {
             throw new IOException(silent.Troubles[0]);
@@ -493,7 +500,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private async Task<RegionReport> AskOnceAsync()
     {
         RegionReport? report = null;
-        var trouble = "";
+        var (trouble, start) = ("", clock.Monotonic);
         try
         {
             var askedMs = clock.WallMs;
@@ -517,6 +524,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             _latest = report ?? RegionReport.Unreachable(
                 $"unreachable since {DateTimeOffset.FromUnixTimeMilliseconds(_silentSinceMs!.Value):yyyy-MM-dd HH:mm:ss} UTC: {trouble}") with { SilentSinceMs = _silentSinceMs };
             _latestAt = clock.Monotonic;
+            _hasFailedAtOnce = report is null && clock.Monotonic - start < ReportAge;
             _asking = null;
             return _latest;
         }

@@ -130,6 +130,23 @@ public sealed class RemoteRegionTests : IDisposable
     }
 
     [Fact]
+    public async Task A_request_succeeds_as_soon_as_the_region_has_started()
+    {
+        using var store = ControlStore.Open(_folder, Clock.System);
+        var (cancel, clock) = (CancellationToken.None, new Clock(new FakeTimeProvider(DateTimeOffset.UtcNow.AddMinutes(5))));
+        FakeRegion? us = null;
+        var peers = new PeerOptions { Ledger = store, Region = () => us, Secret = default, Logger = NullLogger.Instance };
+        await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, Ports.Free()), peers, secure: null, cancel);
+        using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(server.Url), clock);
+        var topic = new FederatedTopic(new("demo"), "orders", 1, new("us"), [], 1, ImmutableSortedDictionary<string, string>.Empty);
+        await Assert.ThrowsAsync<IOException>(() => region.TryTopicAsync(topic, cancel).WaitAsync(Limit));
+
+        us = new("us");
+        await region.TryTopicAsync(topic, cancel).WaitAsync(Limit);
+        Assert.Null(region.Latest.SilentSinceMs);
+    }
+
+    [Fact]
     public async Task A_control_node_that_is_starting_does_not_send_requests_to_itself()
     {
         using var store = ControlStore.Open(_folder, Clock.System);

@@ -208,7 +208,7 @@ internal static class MoveCommands
     {
         foreach (var m in moves.Moves.Where(m => m is { Cause: not null, State: not "altering" }))
         {
-            var restore = $"{(m.State == "done" ? "has copied" : "copies")} back the records that its mirrors have";
+            var restore = $"{(m.State == "done" ? "has copied" : "copies")} back the records that its mirrors have, if any";
             Output.Say($"{m.Tenant}.{m.Topic}: {m.To} {(m.From == m.To ? restore : "became the home by itself")}, because {m.Cause}.");
         }
 

@@ -145,8 +145,13 @@ internal sealed class Removals(World world, Fed fed)
     }
 
     /// <summary>Whether a restored ledger has a topic that the operator knows to have deleted.</summary>
-    public bool IsDeletionForgotten() => world.History.LedgerBeforeRestore is { } last
-        && last.Topics.GetValueOrDefault(Topic.ClusterName)?.HomeId != world.Find(Topic)?.HomeId;
+    public bool IsDeletionForgotten()
+    {
+        var (last, id) = (world.History.LedgerBeforeRestore?.Topics.GetValueOrDefault(Topic.ClusterName), world.Find(Topic)?.HomeId);
+
+        // A successor that was adopted on Apache Kafka has the id that Kafka gave it.
+        return world.History.LedgerBeforeRestore is not null && id != last?.HomeId && id != last?.IdIn(last.Home);
+    }
 
     /// <summary>Replaces the restored ledger's topic with its successor, or deletes it if it has none.</summary>
     public async Task<bool> RepeatDeletionAsync(string region) => world.History.LedgerBeforeRestore!.Topics.ContainsKey(Topic.ClusterName)

@@ -90,7 +90,7 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             yield return All.One(Inspect());
             if (End != append.From)
             {
-                yield return All.One(Explain(append.From));
+                yield return All.One(Explain(append.From, append.Batches));
             }
         }
 
@@ -176,8 +176,11 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
         (Start, End, _markers, _isLastMarkerOwn) = (start, after, GapMarkers.Of(described.ActiveProducers), false);
     }
 
-    /// <summary>Fails, because the log does not end where the caller believes. That is harmless if a link has written the further records, or the cluster has lost some.</summary>
-    private IEnumerable<RegionCall> Explain(long expected)
+    /// <summary>
+    /// Fails, because the log does not end where the caller believes. That is harmless if a link has written the further records, if the
+    /// source has them too, or if the cluster has lost some.
+    /// </summary>
+    private IEnumerable<RegionCall> Explain(long expected, IReadOnlyList<ReadOnlyMemory<byte>> source)
     {
         var further = ReadOnlyMemory<byte>.Empty;
         if (End > Math.Max(expected, Start))
@@ -185,9 +188,14 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             yield return All.One(Fetch(Math.Max(expected, Start), MaxCheckedBytes, read => further = read));
         }
 
-        var stray = RebuiltBatches.Split([further]).Find(static batch => !GapMarkers.IsOfLink(new RecordBatchHeader(batch.Span).ProducerId));
-        yield return stray.IsEmpty ? new Fail($"it ends at offset {End} instead of {expected}")
-            : Stop($"a client has written to the mirror on Apache Kafka, at offset {new RecordBatchHeader(stray.Span).BaseOffset}");
+        var own = RebuiltBatches.Split([further]);
+        var stray = own.Find(static batch => !GapMarkers.IsOfLink(new RecordBatchHeader(batch.Span).ProducerId));
+        var from = stray.IsEmpty ? End : new RecordBatchHeader(stray.Span).BaseOffset;
+
+        // A write can reach a former home late, while its repetition has got the same offset in the new home. No fork would end that stop.
+        yield return stray.IsEmpty || (from < End && RecordComparison.AreEqual(from, End, own, source))
+            ? new Fail($"it ends at offset {End} instead of {expected}")
+            : Stop($"a client has written to the mirror on Apache Kafka, at offset {from}");
     }
 
     /// <summary>The last offset of the last batch with records that begins within this log; -1 if there is none.</summary>
@@ -280,7 +288,7 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             if (end != expected)
             {
                 yield return All.One(Inspect());
-                yield return All.One(Explain(expected - request.Markers.Count));
+                yield return All.One(Explain(expected - request.Markers.Count, []));
             }
 
             (End, _markers, _isLastMarkerOwn) = (end, after, true);

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Federation.Core.Verification;
 using Protocol.Wire.Records;
 
@@ -18,6 +19,10 @@ public static class RecordComparison
         var (ours, theirs) = (LogProbe.Of(own, offset, withRecord: true), LogProbe.Of(other, offset, withRecord: true));
         return ours.HasRecordOf(isOtherCommitted ? theirs with { IsInTransaction = false } : theirs, isCompacted);
     }
+
+    /// <summary>Whether both logs have the same record at every offset of a range, and none of them is in a transaction.</summary>
+    internal static bool AreEqual(long from, long to, IEnumerable<ReadOnlyMemory<byte>> own, IEnumerable<ReadOnlyMemory<byte>> other) =>
+        DigestOf(from, to, own) is { } digest && digest == DigestOf(from, to, other);
 
     /// <summary>Writes the headers of a record, so that equal bytes mean equal headers.</summary>
     internal static void WriteHeaders(RecordHeaderReader headers, ArrayBufferWriter<byte> to)
@@ -39,6 +44,26 @@ public static class RecordComparison
         Write(record.Value, content);
         WriteHeaders(record.Headers, content);
         return content.WrittenSpan.ToArray();
+    }
+
+    private static string? DigestOf(long from, long to, IEnumerable<ReadOnlyMemory<byte>> batches)
+    {
+        using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var count = 0;
+        foreach (var batch in batches.Where(static batch => !new RecordBatchHeader(batch.Span).IsTransactional))
+        {
+            using var record = new RecordReader(batch.Span);
+            while (record.MoveNext() && record.Offset < to)
+            {
+                if (record.Offset >= from)
+                {
+                    digest.AppendData(SHA256.HashData(ContentOf(record)));
+                    count++;
+                }
+            }
+        }
+
+        return count == to - from ? Convert.ToHexString(digest.GetHashAndReset()) : null;
     }
 
     private static void Write(NullableBytes bytes, ArrayBufferWriter<byte> to)

@@ -65,6 +65,21 @@ public sealed class KafkaLogTests
         Assert.EndsWith("the record of offset 1 has got offset 2", Append(offset: 1, logStart: 0, from: 1), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(new long[] { 1 }, true)]
+    [InlineData(new long[] { 1, 2 }, true)]
+    [InlineData(new long[] { 9, 2 }, false)]
+    [InlineData(new long[] { 1, 9 }, false)]
+    [InlineData(new long[] { 1, 2, 3, 4 }, false)]
+    public void A_clients_records_stop_the_mirror_unless_the_home_has_them_at_the_same_offsets(long[] written, bool continues)
+    {
+        _stored.Produce(ModelLog.BatchOf(written.Select(static value => (value, 1L)), new()));
+        var home = new KafkaAppend([ModelLog.BatchOf([(1, 1), (2, 1), (3, 1)], new())], From: 0, LogStart: 0);
+        Assert.NotNull(Append(home));
+        Assert.Equal(continues, Append(home with { From = written.Length }) is null);
+        Assert.Equal(continues ? [1, 2, 3] : written, _stored.Entries.Select(static entry => entry.Value));
+    }
+
     [Fact]
     public void Markers_that_arrive_after_their_repetition_take_no_offsets()
     {

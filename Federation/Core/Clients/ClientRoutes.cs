@@ -119,6 +119,24 @@ public sealed record ClientRoutes(
     internal ClientRoutes WithoutReturns() => this with { Switches = Switches.RemoveAll(static rule => rule.IsReturn) };
 
     /// <summary>
+    /// Ends the returns to a lost region for the principals that it keeps. The others go on to the region that serves them now: otherwise
+    /// their groups would run there and in the region that they were leaving. The same instance if there is no such return.
+    /// </summary>
+    internal ClientRoutes WithoutReturnsTo(string lost)
+    {
+        IEnumerable<ClientSwitch> ForLeaving(ClientSwitch rule)
+        {
+            var stays = Principals().Where(rule.Covers).ToLookup(principal => Serves(principal, lost));
+            return stays[false].Contains(null) ? [rule with { Except = [.. rule.Except, .. stays[true].OfType<string>()] }]
+                : stays[false].Select(principal => rule with { Principal = principal, Except = [] });
+        }
+
+        bool Ends(ClientSwitch rule) => rule.IsReturn && rule.To == lost && Principals().Any(one => rule.Covers(one) && Serves(one, lost));
+        return !Switches.Any(Ends) ? this
+            : this with { Switches = [.. Switches.SelectMany(rule => Ends(rule) ? ForLeaving(rule) : [rule])] };
+    }
+
+    /// <summary>
     /// Ends the returns that a new switch contradicts. Other principals, and clients in a third region, may still be on their way back,
     /// and the region that they leave must not serve them again.
     /// </summary>

@@ -151,7 +151,10 @@ internal static class ClientRules
             {
                 ClientOrigin origin = new(principal, lasting.OriginOf(principal)?.Region ?? lost);
                 ClientSwitch added = new(principal, lost, to, principal is null ? [.. staying] : []);
-                routes = routes.WithoutReturnsAgainst(added).With(added, [origin]);
+
+                // Each principal that rules name has had its own turn, so the switch for all others ends none of its returns.
+                var own = principal is null ? added with { Except = [.. lasting.Principals().OfType<string>()] } : added;
+                routes = routes.WithoutReturnsAgainst(own).With(added, [origin]);
             }
             else if (principal is not null)
             {
@@ -159,8 +162,7 @@ internal static class ClientRules
             }
         }
 
-        var kept = routes.Switches.RemoveAll(rule => rule.IsReturn && rule.To == lost);
-        return kept.Length == routes.Switches.Length ? routes : routes with { Switches = kept };
+        return routes.WithoutReturnsTo(lost);
     }
 
     private static ClientRouting Changed(ClientRouting routing, ClientRoutes next, IEnumerable<RegionShift> shifts, Now now) =>

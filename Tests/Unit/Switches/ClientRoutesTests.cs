@@ -51,6 +51,16 @@ public sealed class ClientRoutesTests
     }
 
     [Fact]
+    public void A_principal_on_its_way_back_to_a_lost_region_goes_on_to_its_standby()
+    {
+        Do(new ClientWish.Standby("shop", "eu", "us"));
+        Do(new ClientWish.Switch(null, "eu", "ap"), Client("shop", "eu"), Client("billing", "eu"));
+        Do(new ClientWish.Back(null, null));
+        _routes = ClientRules.AfterLoss(_routes, [.. Regions], lost: "eu", home: "us");
+        Assert.Equal(["us us us", "eu us ap"], [Of("shop"), Of("billing")]);
+    }
+
+    [Fact]
     public void A_rule_for_one_principal_leaves_the_others_on_their_way_back()
     {
         Do(new ClientWish.Switch(null, "eu", "us"), Client("shop", "eu"));
@@ -108,6 +118,11 @@ public sealed class ClientRoutesTests
             Assert.All(principals, one => Assert.All(Regions, region => Assert.True(lost.Serves(one, lost.RegionOf(one, region)))));
             Assert.All(
                 principals, one => Assert.DoesNotContain(Regions, region => region != other && lost.RegionOf(one, region) == other));
+            foreach (var one in principals.Where(one => _routes.Serves(one, other) && !lost.Serves(one, other)))
+            {
+                var sent = Regions.Where(region => _routes.RegionOf(one, region) == other);
+                Assert.Single(sent.Select(region => lost.RegionOf(one, region)).Distinct());
+            }
         }
     }
 

@@ -18,6 +18,9 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     /// <summary>The replacement of the consumer's copy, while gateways show it.</summary>
     public ReplacedCopy? Replaced { get; init; }
 
+    /// <summary>A planned switch takes the consumer away. If the gateway has missed its end, the consumer has read on elsewhere.</summary>
+    public bool IsLeaving { get; init; }
+
     /// <summary>
     /// Whether no switch has brought consumers from a log with other epochs. The ledger must not answer for the cluster then: a planned
     /// switch would hide the truncation of a failover just before it.
@@ -49,7 +52,8 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     /// <param name="asked">The epoch that the consumer has named.</param>
     public bool Correct(EpochEndOffset answer, int asked)
     {
-        long?[] ends = [FromLedger(answer.Partition, asked, answer.LeaderEpoch), Replaced?.EndOf(answer.Partition, asked)];
+        var decided = FromLedger(answer.Partition, asked, answer.LeaderEpoch) ?? (MayBeAhead(asked) ? NotTruncated : null);
+        long?[] ends = [decided, Replaced?.EndOf(answer.Partition, asked)];
         if (ends.Min() is { } end)
         {
             (answer.LeaderEpoch, answer.EndOffset) = (Math.Max(0, answer.LeaderEpoch), end);
@@ -74,6 +78,10 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
         : routing.IsAfterLoss ? AfterLoss(partition, asked, found)
         : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked, asked)
         : NotTruncated;
+
+    /// <summary>No failover has cut this epoch, so a mirror's end would only make the consumer repeat records.</summary>
+    private bool MayBeAhead(int epoch) => IsLeaving && topic.Home != region
+        && epoch >= HomeEpochs.FirstLeaderEpochOf(topic.LastFailover) && !FailoverEpochs.Includes(epoch);
 
     /// <summary>Our brokers' epochs show that a consumer has read nothing since, so it may not have noticed the truncation.</summary>
     private bool IsFromBeforeFailover(int epoch) =>

@@ -71,6 +71,7 @@ internal sealed class OffsetForLeaderEpochApi
         r.Connection is { Route.Place: { } place, Image: { } image } && image.Topics.TryGetValue(clusterName, out var topic)
             ? new(place.Routing, image.AsReadBy(topic, r.Tenant.Names.Tenant.Name), r.Tenant.View.Region)
             {
+                IsLeaving = place.IsLeaving,
                 Replaced = r.ReplacementOf(r.Attached.ByClusterName(clusterName)),
             }
             : null;

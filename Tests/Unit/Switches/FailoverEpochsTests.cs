@@ -101,6 +101,20 @@ public sealed class FailoverEpochsTests
         Assert.Equal(0, answer.ErrorCode);
     }
 
+    /// <summary>The gateway has missed the end of a switch, and the consumer has read up to 43 in its new region.</summary>
+    [Theory]
+    [InlineData(true, 2, EpochEnds.NotTruncated)]
+    [InlineData(true, 1, 38)]
+    [InlineData(false, 2, 38)]
+    public void A_mirror_that_lags_sends_a_leaving_consumer_back_only_for_a_failover(bool isLeaving, long readInFencingEpoch, long end)
+    {
+        var asked = HomeEpochs.FirstLeaderEpochOf(readInFencingEpoch);
+        var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { LeaderEpoch = asked, EndOffset = 38 };
+        var topic = Orders with { Home = Eu, LastFailover = 2, KafkaReplicas = [], IsRebuilt = false };
+        new EpochEnds(ClientRouting.None, topic, Us) { IsLeaving = isLeaving }.Correct(answer, asked);
+        Assert.Equal(end, answer.EndOffset);
+    }
+
     [Fact]
     public void A_group_stores_only_the_epochs_of_brokers()
     {

@@ -1,6 +1,7 @@
 using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Protocol.Wire.Records;
 
@@ -24,11 +25,14 @@ internal sealed class FailoverEpochs
     public FailoverEpochs(FederationImage image, string tenant, RegionId region)
     {
         Image = image;
+
+        // A tenant that has moved from Apache Kafka has brought its epochs along.
+        var hasMoved = image.MovedTenants.GetValueOrDefault(MovedTenant.KeyOf(region, tenant)) is { Arrival.EpochShift: > 0 };
         foreach (var topic in image.OwnAndSharedTopics(tenant))
         {
-            if (topic.KafkaReplicaIn(region) is { } replica && Of(topic, region) is { } epoch)
+            if ((hasMoved || topic.IsOnKafka(region)) && topic.IdIn(region) is { } id && Of(topic, region) is { } epoch)
             {
-                _byName[topic.ClusterName] = _byId[replica.TopicId] = epoch;
+                _byName[topic.ClusterName] = _byId[id] = epoch;
             }
         }
     }

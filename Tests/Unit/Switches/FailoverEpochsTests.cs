@@ -46,6 +46,18 @@ public sealed class FailoverEpochsTests
     public void They_do_so_also_just_after_a_planned_switch() => Assert.Equal([Epoch, Epoch], Fetch(Us, ("", IdInUs), _plannedShift));
 
     [Fact]
+    public void They_do_so_also_after_the_tenant_has_moved_to_our_brokers()
+    {
+        var orders = Orders with { KafkaReplicas = [], IsRebuilt = true };
+        var image = Image with { Topics = Image.Topics.SetItem(orders.ClusterName, orders) };
+        Assert.Equal([0, 0], Fetch(Us, ("", OrdersId), _shift, image: image));
+
+        var moved = new MovedTenant(orders.Tenant, Us) { Arrival = Arrival.None with { EpochShift = 1024 } };
+        image = image with { MovedTenants = image.MovedTenants.Add(MovedTenant.KeyOf(Us, "demo"), moved) };
+        Assert.Equal([Epoch, Epoch], Fetch(Us, ("", OrdersId), _shift, image: image));
+    }
+
+    [Fact]
     public void No_batch_has_a_higher_epoch_than_its_leader() => Assert.Equal([0, 0], Fetch(Us, ("", IdInUs), Epoch - 1));
 
     [Fact]
@@ -134,13 +146,13 @@ public sealed class FailoverEpochsTests
     }
 
     /// <summary>The epochs that a client gets for two batches, after which the answer ends within a third one.</summary>
-    private int[] Fetch(RegionId region, (string, Guid) topic, int shift, byte magic = 2)
+    private int[] Fetch(RegionId region, (string, Guid) topic, int shift, byte magic = 2, FederationImage? image = null)
     {
         var batch = new byte[BatchBytes];
         (batch[11], batch[16]) = (BatchBytes - RecordBatchHeader.LengthOverheadBytes, magic);
         RecordBatch.WriteCrc(batch);
         byte[] answer = [.. batch, .. batch, .. batch[..14]];
-        new FailoverEpochs(Image, "demo", region).Apply(topic, shift, answer);
+        new FailoverEpochs(image ?? Image, "demo", region).Apply(topic, shift, answer);
         Assert.True(RecordBatch.HasValidCrc(answer.AsSpan(0, BatchBytes)));
         return [.. answer.Chunk(BatchBytes).Take(2).Select(static one => new RecordBatchHeader(one).PartitionLeaderEpoch)];
     }

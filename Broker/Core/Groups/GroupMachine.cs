@@ -21,7 +21,7 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
     private readonly ShareOffsets _shares;
     private Instant _nextExpiry;
 
-    // The cluster at the last step.
+    // The cluster when its topics last changed.
     private GroupCluster _known = GroupCluster.Empty;
 
     /// <param name="ledger">The content of the log. From now on, only the machine may apply records to it.</param>
@@ -72,7 +72,7 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
     {
         (_table.Now, _table.Outbox) = (now, outbox);
         Handle(input);
-        if (_known != _table.Cluster)
+        if (!ReferenceEquals(_known.Image.Topics, _table.Cluster.Image.Topics))
         {
             RemoveMembersOfMovedBundles();
             _known = _table.Cluster;

@@ -124,13 +124,7 @@ public sealed record ClientRoutes(
     /// </summary>
     internal ClientRoutes WithoutReturnsTo(string lost)
     {
-        IEnumerable<ClientSwitch> ForLeaving(ClientSwitch rule)
-        {
-            var stays = Principals().Where(rule.Covers).ToLookup(principal => Serves(principal, lost));
-            return stays[false].Contains(null) ? [rule with { Except = [.. rule.Except, .. stays[true].OfType<string>()] }]
-                : stays[false].Select(principal => rule with { Principal = principal, Except = [] });
-        }
-
+        IEnumerable<ClientSwitch> ForLeaving(ClientSwitch rule) => Without(rule, Principals(), principal => Serves(principal, lost));
         bool Ends(ClientSwitch rule) => rule.IsReturn && rule.To == lost && Principals().Any(one => rule.Covers(one) && Serves(one, lost));
         return !Switches.Any(Ends) ? this
             : this with { Switches = [.. Switches.SelectMany(rule => Ends(rule) ? ForLeaving(rule) : [rule])] };
@@ -142,14 +136,19 @@ public sealed record ClientRoutes(
     /// </summary>
     internal ClientRoutes WithoutReturnsAgainst(ClientSwitch added)
     {
-        IEnumerable<ClientSwitch> ForOthers(ClientSwitch rule) => (rule.Principal, added.Principal) switch
-        {
-            (null, null) => added.Except.Where(rule.Covers).Select(principal => rule with { Principal = principal, Except = [] }),
-            (null, { } principal) => [rule with { Except = [.. rule.Except.Union([principal])] }],
-            _ => added.Covers(rule.Principal) ? [] : [rule],
-        };
+        IEnumerable<ClientSwitch> ForOthers(ClientSwitch rule) =>
+            Without(rule, [null, rule.Principal, added.Principal, .. added.Except], added.Covers);
 
         bool Contradicts(ClientSwitch rule) => rule.IsReturn && (rule.From == added.To || rule.From == added.From);
         return this with { Switches = [.. Switches.SelectMany(rule => Contradicts(rule) ? ForOthers(rule) : [rule])] };
+    }
+
+    /// <summary>What remains of a rule if it ends for some principals.</summary>
+    /// <param name="principals">The principals to tell apart. Null stands for all others.</param>
+    private static IEnumerable<ClientSwitch> Without(ClientSwitch rule, IEnumerable<string?> principals, Func<string?, bool> ends)
+    {
+        var ended = principals.Distinct().Where(rule.Covers).ToLookup(ends);
+        return ended[false].Contains(null) ? [rule with { Except = [.. rule.Except, .. ended[true].OfType<string>()] }]
+            : ended[false].Select(principal => rule with { Principal = principal, Except = [] });
     }
 }

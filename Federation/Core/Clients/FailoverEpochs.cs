@@ -26,7 +26,7 @@ internal sealed class FailoverEpochs
     {
         Image = image;
 
-        // A tenant that has moved from Apache Kafka has brought its epochs along.
+        // A tenant that has moved has brought its epochs along, and they may be those of Apache Kafka.
         var hasMoved = image.MovedTenants.GetValueOrDefault(MovedTenant.KeyOf(region, tenant)) is { Arrival.EpochShift: > 0 };
         foreach (var topic in image.OwnAndSharedTopics(tenant))
         {

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Mirroring;
 using Protocol.Wire.Records;
@@ -118,7 +117,7 @@ internal sealed class CopiedRecords
         using var record = new RecordReader(batch);
         while (record.MoveNext())
         {
-            digests.Add(new(SHA256.HashData(RecordComparison.ContentOf(record)).AsSpan(0, 16)));
+            digests.Add(RecordComparison.DigestOf(record));
         }
 
         return record.IsMalformed ? [] : digests;

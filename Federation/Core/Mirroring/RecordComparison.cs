@@ -22,7 +22,7 @@ public static class RecordComparison
 
     /// <summary>Whether both logs have the same record at every offset of a range, and none of them is in a transaction.</summary>
     internal static bool AreEqual(long from, long to, IEnumerable<ReadOnlyMemory<byte>> own, IEnumerable<ReadOnlyMemory<byte>> other) =>
-        DigestOf(from, to, own) is { } digest && digest == DigestOf(from, to, other);
+        DigestsOf(from, to, own) is var digests && digests.Count == to - from && digests.SequenceEqual(DigestsOf(from, to, other));
 
     /// <summary>Writes the headers of a record, so that equal bytes mean equal headers.</summary>
     internal static void WriteHeaders(RecordHeaderReader headers, ArrayBufferWriter<byte> to)
@@ -46,10 +46,12 @@ public static class RecordComparison
         return content.WrittenSpan.ToArray();
     }
 
-    private static string? DigestOf(long from, long to, IEnumerable<ReadOnlyMemory<byte>> batches)
+    /// <summary>A hash of <see cref="ContentOf"/>.</summary>
+    internal static Guid DigestOf(in RecordReader record) => new(SHA256.HashData(ContentOf(record)).AsSpan(0, 16));
+
+    private static List<Guid> DigestsOf(long from, long to, IEnumerable<ReadOnlyMemory<byte>> batches)
     {
-        using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var count = 0;
+        var digests = new List<Guid>();
         foreach (var batch in batches.Where(static batch => !new RecordBatchHeader(batch.Span).IsTransactional))
         {
             using var record = new RecordReader(batch.Span);
@@ -57,13 +59,12 @@ public static class RecordComparison
             {
                 if (record.Offset >= from)
                 {
-                    digest.AppendData(SHA256.HashData(ContentOf(record)));
-                    count++;
+                    digests.Add(DigestOf(record));
                 }
             }
         }
 
-        return count == to - from ? Convert.ToHexString(digest.GetHashAndReset()) : null;
+        return digests;
     }
 
     private static void Write(NullableBytes bytes, ArrayBufferWriter<byte> to)

@@ -96,7 +96,14 @@ internal sealed class GroupSettingsMirror
         {
             if (source.Positions.TryGetValue(cluster, out var last))
             {
-                _ = position.MayLack(last) ? before.Remove(cluster) : intact.Add(cluster);
+                if (position.MayLack(last))
+                {
+                    before.Remove(cluster);
+                }
+                else
+                {
+                    intact.Add(cluster);
+                }
             }
 
             source.Positions[cluster] = position;

@@ -93,7 +93,7 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
     public override async Task Carry(
         IAsyncStreamReader<FromLane> requestStream, IServerStreamWriter<FromSource> responseStream, ServerCallContext context)
     {
-        if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false)
+        if (!await ReadFirstAsync(requestStream, context.CancellationToken).ConfigureAwait(false)
             || Loops.FirstOrDefault(loop => loop.StreamId == requestStream.Current.StreamId) is not { } loop)
         {
             throw new RpcException(new Status(StatusCode.FailedPrecondition, "this process does not have the lane's stream"));
@@ -162,6 +162,24 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
         }
     }
 
+    /// <summary>
+    /// .NET repeats a call on a new connection if the old one has been closed, but without the messages that it has written. A destination
+    /// cannot tell such a lane from an idle one, and would wait for the batches on it for ever.
+    /// </summary>
+    private async Task<bool> ReadFirstAsync<TMessage>(IAsyncStreamReader<TMessage> incoming, CancellationToken cancel)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(options.Settings.SilenceLimit);
+        try
+        {
+            return await incoming.MoveNext(limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            throw new RpcException(new Status(StatusCode.Aborted, "the first message of a connection has not arrived"));
+        }
+    }
+
     /// <summary>Whether other processes have taken over the partitions of a receiving process.</summary>
     private bool HasLeft(LinkEnd receiver) =>
         receiver.Process.Length > 0 && LinkRules.SharersOf(options.View.Image, receiver.Region.Name) is { IsEmpty: false } sharers && !sharers.Contains(receiver.Process);
@@ -169,7 +187,7 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
     private async Task<(LinkRoute Route, ClusterAddress Cluster, Hello Agreed)> GreetAsync(
         IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
-        if (!await incoming.MoveNext(cancel).ConfigureAwait(false) || incoming.Current.BodyCase != FromDestination.BodyOneofCase.Hello)
+        if (!await ReadFirstAsync(incoming, cancel).ConfigureAwait(false) || incoming.Current.Hello is null)
         {
             throw new RpcException(new Status(StatusCode.InvalidArgument, "the first message is no Hello"));
         }

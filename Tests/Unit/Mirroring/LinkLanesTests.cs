@@ -3,7 +3,10 @@ using System.Collections.Immutable;
 using Federation.Core.Homes;
 using Federation.Core.Links;
 using Federation.Mirror.Destination;
+using Grpc.Core;
 using Kernel.Ids;
+using Protocol.Channels;
+using Protocol.Contracts.Link;
 using Protocol.Wire.Records;
 
 namespace Tests.Unit.Mirroring;
@@ -63,6 +66,21 @@ public sealed class LinkLanesTests : IAsyncLifetime
         Assert.Equal(batch.Length, Figures.RecordBytes);
         Assert.InRange(Figures.Saving!.Value, shrinks ? 0.9 : 0, shrinks ? 1 : 0);
         await Wait.UntilAsync(() => _eu.LinkBytes.GetValueOrDefault("demo") == Figures.WireBytes);
+    }
+
+    /// <summary>That is what the source gets when .NET repeats a call on a new connection.</summary>
+    [Fact]
+    public async Task The_source_ends_calls_whose_first_message_does_not_arrive()
+    {
+        using var channel = ServiceChannel.Open(_proxy.Address, secure: null);
+        var link = new Link.LinkClient(channel);
+        using var lane = link.Carry();
+        using var main = link.Follow();
+        foreach (var answers in new[] { lane.ResponseStream, main.ResponseStream })
+        {
+            var end = await Assert.ThrowsAsync<RpcException>(() => answers.MoveNext().WaitAsync(TimeSpan.FromMinutes(1)));
+            Assert.Equal(StatusCode.Aborted, end.StatusCode);
+        }
     }
 
     [Fact]

@@ -92,6 +92,7 @@ public sealed class DifferTests(ITestOutputHelper output)
             var oracle = $"127.0.0.1:{port}";
             var allow = Path.Combine(folder, "allow.txt");
             await File.WriteAllLinesAsync(allow, allowed.SelectMany(static file => File.ReadLines(file)));
+            string[] endpoints = ["--a", oracle, "--b", ours, "--scenarios", CopyScenarios(folder)];
             var runs = new List<DifferRun>();
             var reports = new List<string>();
             var findings = await FindingsAsync(scenarios);
@@ -108,7 +109,7 @@ public sealed class DifferTests(ITestOutputHelper output)
             {
                 var report = Path.Combine(folder, $"report-{runs.Count}.json");
                 var ended = await Run.AsyncToEnd(differ,
-                    ["--a", oracle, "--b", ours, "--dump", "--json", report, "--allow", allow, "--only", only], TimeSpan.FromMinutes(40));
+                    [.. endpoints, "--dump", "--json", report, "--allow", allow, "--only", only], TimeSpan.FromMinutes(40));
                 var tables = Math.Max(0, ended.Output.IndexOf("\nAPI  ", StringComparison.Ordinal));
                 Assert.True(ended.ExitCode is 0 or 1 or 2 && tables > 0, $"differ ended with {ended.ExitCode} and without its tables:\n{ended.Errors}");
                 output.WriteLine(ended.Output[tables..]);
@@ -122,6 +123,24 @@ public sealed class DifferTests(ITestOutputHelper output)
             await Run.AsyncOk(cluster, ["down", kafka]);
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    /// <summary>
+    /// Copies the differ's scenarios, and returns their folder. One of them deletes a group about 10 s after its member has joined, and
+    /// expects a refusal. In the copy, that member's session lasts for the whole run, so that it cannot end between two requests.
+    /// </summary>
+    private static string CopyScenarios(string folder)
+    {
+        static string Member(int ms) => $"\"st${{v}}-${{u}}\", groupInstanceId: i1, sessionTimeoutMs: {ms}, rebalanceTimeoutMs: {ms},";
+
+        var copy = Directory.CreateDirectory(Path.Combine(folder, "scenarios")).FullName;
+        foreach (var file in Directory.EnumerateFiles(RealParts.SharedFile("peers/differ/scenarios")))
+        {
+            var text = File.ReadAllText(file).Replace(Member(10_000), Member(1_800_000), StringComparison.Ordinal);
+            File.WriteAllText(Path.Combine(copy, Path.GetFileName(file)), text);
+        }
+
+        return copy;
     }
 
     /// <summary>The lines that allow nothing: they would hide the next difference of their kind. A reason that begins with "sometimes" is about a race in the scenario.</summary>

@@ -37,7 +37,14 @@ public static class RepairRules
     /// <param name="region">The region that checks.</param>
     /// <param name="own">Its replica; null if its cluster lacks the topic.</param>
     /// <param name="mirrors">If it is the home: the replicas of the other regions that have answered. They were read before <paramref name="own"/>.</param>
-    public static FederationCommand? RepairOf(FederatedTopic topic, RegionId region, ReplicaState? own, IReadOnlyList<(RegionId Region, ReplicaState Replica)> mirrors)
+    public static FederationCommand? RepairOf(
+        FederatedTopic topic, RegionId region, ReplicaState? own, IReadOnlyList<(RegionId Region, ReplicaState Replica)> mirrors) =>
+        RepairOf(topic, region, own, mirrors, wasCompared: false);
+
+    /// <summary>The same for a caller that knows whether the topic is among the <see cref="RegionControl.ComparedBundles"/>.</summary>
+    internal static FederationCommand? RepairOf(
+        FederatedTopic topic, RegionId region, ReplicaState? own, IReadOnlyList<(RegionId Region, ReplicaState Replica)> mirrors,
+        bool wasCompared)
     {
         var (tenant, id) = (topic.Tenant.Name, topic.HomeId!.Value);
         var newer = (own is null ? mirrors : mirrors.Prepend((Region: region, Replica: own))).Where(other => other.Replica.FencingEpoch > topic.FencingEpoch).ToList();
@@ -47,8 +54,8 @@ public static class RepairRules
             return new FederationCommand.NoteNewerEpoch(tenant, topic.Name, id, newest.FencingEpoch, new(newest.Source ?? where.Name));
         }
 
-        return newer.Count == 0 && topic.Home == region && !topic.IsStartUnknown && topic.Bug != PlantedBug.OldHomeTrusted && WhyBehind(topic, own, mirrors) is { } cause
-            ? Restore(topic, cause) : null;
+        return newer.Count == 0 && topic.Home == region && !topic.IsStartUnknown && topic.Bug != PlantedBug.OldHomeTrusted
+            && WhyBehind(topic, own, mirrors, wasCompared) is { } cause ? Restore(topic, cause) : null;
     }
 
     /// <summary>
@@ -183,7 +190,8 @@ public static class RepairRules
     }
 
     /// <summary>How it is known that the home lacks records that it has had; null if it is not.</summary>
-    private static string? WhyBehind(FederatedTopic topic, ReplicaState? own, IReadOnlyList<(RegionId Region, ReplicaState Replica)> mirrors)
+    private static string? WhyBehind(
+        FederatedTopic topic, ReplicaState? own, IReadOnlyList<(RegionId Region, ReplicaState Replica)> mirrors, bool wasCompared)
     {
         if (own is null)
         {
@@ -200,7 +208,7 @@ public static class RepairRules
 
         // The new epoch of a cancelled move would hide that the bundle has left and returned since the backup. The cluster's epoch
         // does not tell: a repair that the ledger has forgotten may have left out as many epochs as the restore.
-        if (topic is { IsCommitLog: true, Move.IsCancelled: true, ReservedEpoch: > 0 }
+        if (topic is { IsCommitLog: true, Move.IsCancelled: true, ReservedEpoch: > 0 } && !wasCompared
             && topic.HomeSince <= topic.ReservedEpoch && topic.FencingEpoch > topic.ReservedEpoch)
         {
             return "the control ledger was restored from a backup, and may not have known all moves";

@@ -69,7 +69,7 @@ internal sealed class Promotion(RegionMachine machine, FederatedBundle? bundle, 
             return bundle is null ? null : $"{machine.Region} had lost the topic";
         }
 
-        if (RepairRules.RepairOf(topic, machine.Region, replica, []) is FederationCommand.RestoreHome restore)
+        if (RepairRules.RepairOf(topic, machine.Region, replica, [], machine.Compared.Has(topic)) is FederationCommand.RestoreHome restore)
         {
             return restore.Cause;
         }

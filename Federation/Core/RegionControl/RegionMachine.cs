@@ -58,6 +58,9 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
     /// </summary>
     internal int MaxSmallCalls { get; init; }
 
+    /// <summary>What <see cref="ReplicaChecks"/> has found out for later moves.</summary>
+    internal ComparedBundles Compared { get; } = new();
+
     public Instant? Deadline => _timers.TryPeek(out _, out var next) ? next.At : null;
 
     /// <summary>Adds a procedure. It begins in the present step, or in the next one.</summary>

@@ -184,7 +184,8 @@ public sealed class ReplicaChecks
             var own = round.Replicas.GetValueOrDefault(id);
             var ofBucket = RepairRules.RepairAfterBucket(_machine.Image, topic, region, own);
             var ofSettings = RepairRules.RepairOfSettings(_machine.Image, topic, region, own);
-            if ((RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) ?? ofBucket ?? ofSettings) is { } repair)
+            var ofLog = RepairRules.RepairOf(topic, region, own, [.. mirrors[id]], _machine.Compared.Has(topic));
+            if ((ofLog ?? ofBucket ?? ofSettings) is { } repair)
             {
                 _due[id] = (topic.FencingEpoch, topic.IsHandingOver, repair);
             }
@@ -221,6 +222,11 @@ public sealed class ReplicaChecks
             // If the cluster has already ended a failover, this process's ledger does not say yet which records it must have.
             var isKnown = (own?.FencingEpoch == topic.FencingEpoch || topic.Move is { IsCancelled: true }) && !(topic.IsStartUnknown && own is { Source: null });
             round.Note(id, isSound: (isAnswered || !isWaiting) && isKnown);
+            if (isAnswered && isKnown && silent is [])
+            {
+                _machine.Compared.Note(topic);
+            }
+
             round.NoteCompared(topic, topic.Replicas().RemoveAll(mirror =>
                 silent.Contains(mirror) || topic.CutOf(mirror) is not null || mirrors[id].Any(other => other.Region == mirror && !other.Replica.IsComplete)));
         }

@@ -130,6 +130,13 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return false;
         }
 
+        // Members that remember the leader epochs of a deleted mirror commit nothing, and keep the copied offsets out.
+        if (finding.Code == "offsets-not-copied")
+        {
+            applications.Followers?.RestartIfNeeded();
+            return false;
+        }
+
         if (finding.Code == "fork-forgotten")
         {
             return await SaveForkAsync(finding.Region!, finding.Subject.Name["demo.".Length..]);

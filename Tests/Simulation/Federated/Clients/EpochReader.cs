@@ -70,7 +70,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         {
             // Only a log that is copied again may end below a position without a new leader epoch. Then: auto.offset.reset=earliest.
             var isExplained = World.Plan.Has(Feature.ApacheKafka) || World.History.HasCopiedLogs;
-            Invariant.Require("F2", Followers is null || !World.IsCalm, $"without a fault, a follower is out of range at {_position}");
+            Invariant.Require("F2", Followers?.KeepPositions != true, $"without a fault, a follower is out of range at {_position}");
             Invariant.Require("N5", isExplained, $"in {Region}, the reader's position {_position} is out of range");
             Rewind();
         }
@@ -95,7 +95,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         Story.Detail($"the reader in {Region} is at {_position}; in epoch {epoch}, its epoch {_lastEpoch} ends at {end.Offset}");
         if (end.Offset < _position)
         {
-            Invariant.Require("F2", Followers is null || !World.IsCalm, $"without a fault, a follower goes back to {end.Offset}");
+            Invariant.Require("F2", Followers?.KeepPositions != true, $"without a fault, a follower goes back to {end.Offset}");
             World.Story.Count("truncations that readers noticed");
             Records.RemoveAll(record => record.Offset >= end.Offset);
             (_position, _lastEpoch) = (Math.Max(0, end.Offset), end.Epoch);

@@ -53,6 +53,9 @@ internal sealed class Followers(World world)
     /// <summary>Whether they have left a region without a hand-over in this round, or a failover has shortened their topic.</summary>
     public bool MayLoseCommits => _losses.Count > 0 || _round?.HasFailedOver(Topic) == true;
 
+    /// <summary>Whether this round has no fault, and the operator has not deleted the replica that they read.</summary>
+    public bool KeepPositions => world.IsCalm && _round?.RemovedRegion != Region;
+
     private bool MayLoseLogs => _round is { LosesDisks: true } or { RemovedRegion: not null } || world.History.CopiedAgain.Count > 0;
 
     public FollowingClient Connect(int deliveryTimeoutMs)

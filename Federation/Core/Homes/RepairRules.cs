@@ -63,8 +63,8 @@ public static class RepairRules
     /// And a bundle has lost the offsets of the bucket's transactions. Their input would be processed again, unless the bundle is cut.
     /// </summary>
     internal static FederationCommand? RepairAfterBucket(FederationImage image, FederatedTopic topic, RegionId region, ReplicaState? own) =>
-        own is { HasContinued: true, Source: null } && own.FencingEpoch == topic.FencingEpoch && topic.Home == region && !topic.IsPromoting
-        && (!topic.Mirrors.IsEmpty || image.BundleOf(topic) is not null)
+        own is { HasContinued: true } && (own.Source is null || topic.IsHandingOver) && own.FencingEpoch == topic.FencingEpoch
+        && topic.Home == region && !topic.IsPromoting && (!topic.Mirrors.IsEmpty || image.BundleOf(topic) is not null)
             ? Restore(topic, $"the disks of {region} had fewer records than its bucket") : null;
 
     /// <summary>The repair of a home whose old disk has all records, but lacks a change of the topic's settings.</summary>

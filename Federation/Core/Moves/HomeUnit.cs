@@ -77,6 +77,7 @@ internal sealed class HomeUnit(
             yield return _first.Restore($"{machine.Region} had fewer records than when it became the home");
         }
 
+        yield return All.One(TieredTopics.MayHaveRemoteRecords(topic) ? CheckBucket() : []);
         yield return All.One(Report());
     }
 
@@ -164,6 +165,18 @@ internal sealed class HomeUnit(
         if (_first.Topic.HasCut() && replicas.GetValueOrDefault(_first.Id) is { Source: null, Ends: [var end] })
         {
             yield return end < 0 ? _first.Refused("it has no leader") : All.One(CutSteps.RecordOffsets(machine, _first.Topic, end));
+        }
+    }
+
+    /// <summary>The bucket makes up for the records of an old disk, so the end offsets do not show it. The new home cannot tell.</summary>
+    private IEnumerable<RegionCall> CheckBucket()
+    {
+        var read = new ReadReplicas(null, [_first.Id]);
+        yield return read;
+        var own = read.Result?.SingleOrDefault();
+        if (RepairRules.RepairAfterBucket(machine.Image, _first.Topic, machine.Region, own) is FederationCommand.RestoreHome restore)
+        {
+            yield return _first.Restore(restore.Cause);
         }
     }
 

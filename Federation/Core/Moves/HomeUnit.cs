@@ -199,10 +199,28 @@ internal sealed class HomeUnit(
         yield return All.One(member.Alter());
         if (member.Task.IsReached(member.Ends))
         {
+            var isToKafka = member.Topic.IsOnKafka(machine.Region) && !member.Topic.IsOnKafka(Move.From);
+            yield return All.One(isToKafka && member.IsBeyondFence(member.Ends) ? RestoreIfLost(member) : []);
+
             // If a client has written to the mirror, it has these offsets without the old home's last records.
             var mayDiffer = member.Topic.IsOnKafka(machine.Region) && member.Topic.KafkaBug != ApacheKafka.KafkaBug.DrainNotCompared;
             yield return All.One(mayDiffer ? DivergedMirrors.NoteIfDiverged(member.Topic, machine.Region, member.Ends) : []);
             attempts.Drained.Add(member.Id);
+        }
+    }
+
+    /// <summary>Otherwise the records that an old disk of the home lacks would become a fork.</summary>
+    private IEnumerable<RegionCall> RestoreIfLost(MemberState member)
+    {
+        var (topic, fenced, causes) = (member.Topic, member.Topic.Move!.FencedEnds, new List<string>());
+        var compare = new RegionCall.Compare(topic, new(machine.Region, topic.FencingEpoch, [.. member.Ends]), member.Ends);
+        yield return compare;
+
+        // An earlier write of a client can shift the link's records beyond the home's end.
+        if (compare.Result.Beyond(member.Ends).All(range => range.From >= fenced.ElementAtOrDefault(range.Partition)))
+        {
+            yield return All.One(DivergedMirrors.FindLostByHome(topic, machine.Region, fenced, member.Ends, causes.Add));
+            yield return All.Calls(causes.Select(member.Restore));
         }
     }
 

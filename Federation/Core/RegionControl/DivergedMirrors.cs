@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Verification;
@@ -38,6 +39,24 @@ internal sealed class DivergedMirrors(RegionMachine machine)
         {
             yield return new Execute(new FederationCommand.NoteDiverged(
                 topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, region, ends.Count, diverged));
+        }
+    }
+
+    /// <summary>Further records on Apache Kafka may be a client's. But if the link has written them, the home has lost them.</summary>
+    /// <param name="region">The mirror's region.</param>
+    /// <param name="found">Gets the cause of the home's restore, if it needs one.</param>
+    public static IEnumerable<RegionCall> FindLostByHome(
+        FederatedTopic topic, RegionId region, IReadOnlyList<long> homeEnds, IReadOnlyList<long> ends, Action<string> found)
+    {
+        foreach (var (partition, end) in homeEnds.Index().Where(end => end.Item >= 0 && ends.ElementAtOrDefault(end.Index) > end.Item))
+        {
+            var probe = new ProbeLog(region, topic, partition, end);
+            yield return probe;
+            if (probe.Result.Batch is { } batch && GapMarkers.IsOfLink(batch.Origin.ProducerId))
+            {
+                found($"{topic.Home} had fewer records than its mirror in {region}");
+                yield break;
+            }
         }
     }
 

@@ -234,10 +234,7 @@ public sealed class ReplicaChecks
         yield return All.Calls(repairs);
     }
 
-    /// <summary>
-    /// Further records on Apache Kafka may be a client's. But if the link has written them, the home has lost them. It must not go on: the
-    /// offsets of groups, which return from there, would skip its new records.
-    /// </summary>
+    /// <summary>A home that has lost records must not go on: the offsets of groups, which return, would skip its new records.</summary>
     private IEnumerable<RegionCall> CompareWithKafka(
         FederatedTopic topic, Round round, IEnumerable<(RegionId Region, ReplicaState Replica)> mirrors)
     {
@@ -248,18 +245,9 @@ public sealed class ReplicaChecks
 
         foreach (var (region, replica) in mirrors.Where(mirror => topic.IsOnKafka(mirror.Region) && topic.CutOf(mirror.Region) is null))
         {
-            var lacking = own.Ends.Index().Where(end => end.Item >= 0 && replica.Ends.ElementAtOrDefault(end.Index) > end.Item);
-            foreach (var (partition, end) in lacking)
-            {
-                var probe = new ProbeLog(region, topic, partition, end) { MayFail = true };
-                yield return probe;
-                if (probe.Failure is null && probe.Result.Batch is { } batch && GapMarkers.IsOfLink(batch.Origin.ProducerId))
-                {
-                    var cause = $"{topic.Home} had fewer records than its mirror in {region}";
-                    _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, RepairRules.Restore(topic, cause));
-                    yield break;
-                }
-            }
+            var find = DivergedMirrors.FindLostByHome(topic, region, own.Ends, replica.Ends, cause =>
+                _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, RepairRules.Restore(topic, cause)));
+            yield return All.One(find) with { MayFail = true };
         }
     }
 

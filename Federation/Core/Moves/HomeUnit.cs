@@ -219,7 +219,7 @@ internal sealed class HomeUnit(
         // An earlier write of a client can shift the link's records beyond the home's end.
         if (compare.Result.Beyond(member.Ends).All(range => range.From >= fenced.ElementAtOrDefault(range.Partition)))
         {
-            yield return All.One(DivergedMirrors.FindLostByHome(topic, machine.Region, fenced, member.Ends, causes.Add));
+            yield return All.One(DivergedMirrors.FindLostByHome(topic, machine.Region, fenced, member.Ends, causes.Add, mayFail: false));
             yield return All.Calls(causes.Select(member.Restore));
         }
     }

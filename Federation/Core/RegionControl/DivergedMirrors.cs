@@ -45,14 +45,15 @@ internal sealed class DivergedMirrors(RegionMachine machine)
     /// <summary>Further records on Apache Kafka may be a client's. But if the link has written them, the home has lost them.</summary>
     /// <param name="region">The mirror's region.</param>
     /// <param name="found">Gets the cause of the home's restore, if it needs one.</param>
+    /// <param name="mayFail">Whether to leave out the partitions that cannot be read.</param>
     public static IEnumerable<RegionCall> FindLostByHome(
-        FederatedTopic topic, RegionId region, IReadOnlyList<long> homeEnds, IReadOnlyList<long> ends, Action<string> found)
+        FederatedTopic topic, RegionId region, IReadOnlyList<long> homeEnds, IReadOnlyList<long> ends, Action<string> found, bool mayFail)
     {
         foreach (var (partition, end) in homeEnds.Index().Where(end => end.Item >= 0 && ends.ElementAtOrDefault(end.Index) > end.Item))
         {
-            var probe = new ProbeLog(region, topic, partition, end);
+            var probe = new ProbeLog(region, topic, partition, end) { MayFail = mayFail };
             yield return probe;
-            if (probe.Result.Batch is { } batch && GapMarkers.IsOfLink(batch.Origin.ProducerId))
+            if (probe.Failure is null && probe.Result.Batch is { } batch && GapMarkers.IsOfLink(batch.Origin.ProducerId))
             {
                 found($"{topic.Home} had fewer records than its mirror in {region}");
                 yield break;

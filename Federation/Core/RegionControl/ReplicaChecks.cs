@@ -245,10 +245,10 @@ public sealed class ReplicaChecks
 
         foreach (var (region, replica) in mirrors.Where(mirror => topic.IsOnKafka(mirror.Region) && topic.CutOf(mirror.Region) is null))
         {
-            var find = DivergedMirrors.FindLostByHome(topic, region, own.Ends, replica.Ends, cause =>
-                _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, RepairRules.Restore(topic, cause)));
-            yield return All.One(find) with { MayFail = true };
+            yield return All.One(DivergedMirrors.FindLostByHome(topic, region, own.Ends, replica.Ends, Restore, mayFail: true));
         }
+
+        void Restore(string cause) => _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, RepairRules.Restore(topic, cause));
     }
 
     /// <summary>An old disk can lack partitions in which no mirror has records. No other repair would bring them back.</summary>

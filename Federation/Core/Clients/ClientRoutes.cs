@@ -144,7 +144,10 @@ public sealed record ClientRoutes(
     }
 
     /// <summary>What remains of a rule if it ends for some principals.</summary>
-    /// <param name="principals">The principals to tell apart. Null stands for all others.</param>
+    /// <param name="principals">
+    /// The caller lists each principal that the rules name. A null entry means the clients of every principal that is not in the list.
+    /// </param>
+    /// <param name="ends">Returns true if the rule must no longer apply to a principal's clients.</param>
     private static IEnumerable<ClientSwitch> Without(ClientSwitch rule, IEnumerable<string?> principals, Func<string?, bool> ends)
     {
         var ended = principals.Distinct().Where(rule.Covers).ToLookup(ends);

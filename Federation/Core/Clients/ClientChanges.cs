@@ -14,7 +14,7 @@ internal sealed class ClientChanges
     public static readonly TimeSpan Arrival = TimeSpan.FromMinutes(1);
 
     /// <summary>The same after a loss, which clients notice only through their timeouts.</summary>
-    private static readonly TimeSpan ArrivalAfterLoss = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan ArrivalAfterLoss = TimeSpan.FromMinutes(5);
 
     private const int MaxNamedGroups = 20;
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);

@@ -37,6 +37,13 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
         && !topic.Forks.Any(fork => fork.Region == region && fork.FencingEpoch >= topic.LastFailover && fork.Ranges.Count > 0);
 
     /// <summary>
+    /// Whether consumers had time to notice the truncation before the clients were sent away. A loss would otherwise make them repeat all
+    /// records since the failover, however old it is.
+    /// </summary>
+    private bool IsFailoverLongAgo =>
+        topic.Cuts.IsEmpty && topic.TruncatedMs + ClientChanges.ArrivalAfterLoss.TotalMilliseconds < routing.ChangedMs;
+
+    /// <summary>
     /// After a loss, nothing has waited for the mirrors. But if no consumer has come, an epoch that Apache Kafka lacks is from the tenant's
     /// former cluster, and will never arrive.
     /// </summary>
@@ -75,7 +82,7 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
         !ClientEpochs.HasForeignEpochs(topic) || HasOnlyOwnEpochs ? null
         : FailoverEpochs.Includes(asked) && asked >= FailoverEpochs.Of(topic, region) ? NotTruncated
         : !routing.IsRecent || IsUnaffected ? null
-        : routing.IsAfterLoss ? AfterLoss(partition, asked, found)
+        : routing.IsAfterLoss && !IsFailoverLongAgo ? AfterLoss(partition, asked, found)
         : IsFromBeforeFailover(asked) ? AfterLoss(partition, asked, asked)
         : NotTruncated;
 

@@ -120,6 +120,10 @@ public sealed record FederatedTopic(
     /// <summary>Regions that must truncate their replica before they replicate from the home.</summary>
     public ImmutableArray<ReplicaCut> Cuts { get; init; } = [];
 
+    /// <summary>When the last region has truncated its replica, in milliseconds since the Unix epoch; null if that is not known.</summary>
+    [JsonInclude]
+    internal long? TruncatedMs { get; init; }
+
     /// <summary>Records that returned regions had and the home lacks, newest last.</summary>
     public ImmutableArray<TopicFork> Forks { get; init; } = [];
 

@@ -109,6 +109,10 @@ public abstract partial record FederationRecord
     /// <param name="IsEmpty">The region returned without a replica, so records that only it had are lost.</param>
     public sealed record ReplicaRejoined(string Tenant, string Name, string Region, long FencingEpoch, bool IsEmpty = false) : OfMove(Tenant, Name)
     {
+        /// <summary>When, in milliseconds since the Unix epoch; null if an older version has written the record.</summary>
+        [JsonInclude]
+        internal long? AtMs { get; init; }
+
         /// <inheritdoc cref="TopicFork.Incarnation"/>
         public int Incarnation { get; init; }
     }

@@ -51,6 +51,7 @@ internal static class MoveRules
                 FederationCommand.NoteRejoined back => !IsCut(topic, back.Region, back.FencingEpoch) ? Unchanged(topic)
                     : Decided(topic, new FederationRecord.ReplicaRejoined(topic.Tenant.Name, topic.Name, back.Region.Name, back.FencingEpoch, back.IsEmpty)
                     {
+                        AtMs = now.WallMs,
                         Incarnation = image.ClusterOf(back.Region, topic.Tenant).Incarnation,
                     }),
                 _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
@@ -148,9 +149,11 @@ internal static class MoveRules
         var forks = back.IsEmpty || topic.Forks.Any(fork => fork.Region.Name == back.Region && fork.FencingEpoch == back.FencingEpoch)
             ? topic.Forks
             : With(topic.Forks, ForkOf(topic, new(topic.Tenant.Name, topic.Name, back.Region, back.FencingEpoch, []) { Incarnation = back.Incarnation }));
+        var cuts = topic.Cuts.RemoveAll(cut => cut.Region.Name == back.Region && cut.FencingEpoch == back.FencingEpoch);
         return topic with
         {
-            Cuts = topic.Cuts.RemoveAll(cut => cut.Region.Name == back.Region && cut.FencingEpoch == back.FencingEpoch),
+            Cuts = cuts,
+            TruncatedMs = cuts.IsEmpty ? back.AtMs : null,
             Forks = forks,
             EarlierLosses = LossRules.AfterReturn(topic, new(back.Region), forks),
         };
@@ -215,6 +218,7 @@ internal static class MoveRules
             Mirrors = [.. topic.Mirrors.Select(mirror => mirror == home ? topic.Home : mirror)],
             FencingEpoch = moved.FencingEpoch,
             LastFailover = moved.IsFailover ? moved.FencingEpoch : topic.LastFailover,
+            TruncatedMs = moved.IsFailover ? null : topic.TruncatedMs,
             Move = new(unfinished?.From ?? topic.Home, home, MovePhase.Promoting, moved.StartedMs, moved.IsFailover)
             {
                 AtRisk = start.IsEmpty ? unfinished?.AtRisk ?? evidence : new([.. start.Select(static (offset, i) => new OffsetRange(i, offset, offset))], SilentMs: -1)

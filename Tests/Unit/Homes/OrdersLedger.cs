@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Kernel.Ids;
+using Kernel.Machines;
 
 namespace Tests.Unit.Homes;
 
@@ -22,9 +23,9 @@ internal sealed class OrdersLedger
 
     public FederatedTopic Orders => Image.Topics["demo.orders"];
 
-    public FederationReply Do(FederationCommand command)
+    public FederationReply Do(FederationCommand command, Now now = default)
     {
-        (var reply, Image) = FederationLedger.Simulate(Image, command, default);
+        (var reply, Image) = FederationLedger.Simulate(Image, command, now);
         return reply;
     }
 

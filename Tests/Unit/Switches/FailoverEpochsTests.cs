@@ -2,6 +2,7 @@ using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
+using Kernel.Machines;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Unit.Homes;
@@ -102,6 +103,25 @@ public sealed class FailoverEpochsTests
     }
 
     [Fact]
+    public void A_loss_sends_no_consumer_back_to_a_failover_that_all_regions_have_long_followed()
+    {
+        const long Minute = 60_000;
+        void Rejoin(RegionId region, long minute) => _ledger.Do(
+            new FederationCommand.NoteRejoined("demo", "orders", region, Orders.FencingEpoch), new Now(default, minute * Minute));
+        long AfterLossAt(long minute) => EndOf(epoch: 0, Us, minute * Minute);
+
+        Rejoin(Ap, minute: 10);
+        Assert.Equal(7, AfterLossAt(minute: 100));
+        Rejoin(Eu, minute: 200);
+        Assert.Equal((7, 7, EpochEnds.NotTruncated), (AfterLossAt(minute: 100), AfterLossAt(minute: 205), AfterLossAt(minute: 206)));
+
+        // The topic that fails over with this loss still sends them back, also if the lost region is removed.
+        _ledger.FailOver(Eu, [20, 30]);
+        _ledger.Image = Image with { Topics = Image.Topics.SetItem(Orders.ClusterName, Orders with { Cuts = [] }) };
+        Assert.Equal(30, EndOf(epoch: 0, Eu, changedMs: 300 * Minute));
+    }
+
+    [Fact]
     public void A_consumer_whose_tenant_has_moved_to_Apache_Kafka_does_not_wait_for_its_former_epoch()
     {
         var routing = ClientRouting.None with { IsRecent = true, IsAfterLoss = true, Shifts = [new("us", _shift)] };
@@ -137,11 +157,11 @@ public sealed class FailoverEpochsTests
         Assert.Equal([-1, own], commit.Topics[0].Partitions.Select(static partition => partition.CommittedLeaderEpoch));
     }
 
-    private long EndOf(int epoch, RegionId region)
+    private long EndOf(int epoch, RegionId region, long changedMs = 0)
     {
         var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { Partition = 1, LeaderEpoch = epoch };
         var routing = ClientRouting.None with { IsRecent = true, IsAfterLoss = true, Shifts = [new(region.Name, _shift)] };
-        new EpochEnds(routing, Orders, region).Correct(answer, epoch);
+        new EpochEnds(routing with { ChangedMs = changedMs }, Orders, region).Correct(answer, epoch);
         return answer.EndOffset;
     }
 

@@ -2,6 +2,7 @@ using Federation.Core.Clients;
 using Federation.Core.Drills;
 using Protocol.Transport;
 using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Operating;
 
 namespace Tests.Simulation.Federated.Following;
@@ -22,6 +23,7 @@ internal sealed class Followers(World world)
     private readonly List<Member> _members = [];
     private readonly List<Loss> _losses = [];
     private Round? _round;
+    private long _routesBefore;
     private bool _isAuditing;
 
     /// <summary>The region of their only configured address.</summary>
@@ -82,7 +84,7 @@ internal sealed class Followers(World world)
     /// <summary>Only a command or a failover moves them. So a region that returns takes none back (F4).</summary>
     public async Task WatchAsync(Round round)
     {
-        (_round, AreSent) = (round, false);
+        (_round, AreSent, _routesBefore) = (round, false, Routing.Number);
         _losses.Clear();
         for (var before = Region; !round.IsOver; await Task.Delay(PollMs))
         {
@@ -115,6 +117,16 @@ internal sealed class Followers(World world)
             await Task.Delay(MaxPauseMs);
         }
     }
+
+    /// <summary>
+    /// Whether a loss has sent other clients to their region in this round, and the record is from after their topic's last failover.
+    /// Gateways cannot tell those clients from them, because the epochs of Apache Kafka are alike.
+    /// </summary>
+    public bool MayGoBackTo(Stored record) => Routing is { IsAfterLoss: true } routing && routing.Number != _routesBefore
+        && routing.ShiftOf(Region) > 0 && world.Ledger.Topics[$"demo.{Topic.Name}"] is { LastFailover: > 0, HomeStart: var start } topic
+        && ClientEpochs.HasForeignEpochs(topic)
+        && topic.Forks.SelectMany(static fork => fork.Ranges).Where(range => range.Partition == record.Partition)
+            .Select(static range => range.From).Append(start.ElementAtOrDefault(record.Partition)).Min() <= record.Offset;
 
     /// <summary>The loss of a gateway's region that it did not know of; null for none.</summary>
     public Loss? LossAfter(GatewayView gateway) => _losses.Find(loss => loss.Region == gateway.Region

@@ -93,17 +93,13 @@ internal static class ClientRules
 
     private static ClientRouting Ended(FederationImage image, ClientRouting routing, FederationCommand.EndClientChange end, Now now)
     {
-        // After a change that moves no client, those that still arrive are from the loss. So are those that a cut-off
-        // region sends away when it returns.
+        // Consumers may still arrive from an earlier loss, also after their old region has truncated.
         var change = routing.Change!;
         var isAfterLoss = change is { Skipped.IsEmpty: false } or { HidesTruncation: true } || HidesTruncation(image, end.Tenant, change)
-            || (routing is { IsRecent: true, IsAfterLoss: true }
-                && (end.Shifts is [] || image.OwnAndSharedTopics(end.Tenant).Any(AwaitsHiddenTruncation)));
+            || routing is { IsRecent: true, IsAfterLoss: true };
         var shifts = isAfterLoss ? end.Shifts.Select(SwitchEpochs.AfterLoss) : end.Shifts;
         return Changed(routing, change.Next, shifts, now) with { IsAfterLoss = isAfterLoss, Removed = end.Removed };
     }
-
-    private static bool AwaitsHiddenTruncation(FederatedTopic topic) => !topic.Cuts.IsEmpty && ClientEpochs.HasForeignEpochs(topic);
 
     private static bool HidesTruncation(FederationImage image, string tenant, ClientChange change) => (change.Uses ?? []).Any(use =>
         !use.IsGroup && ClientEpochs.HidesTruncation(image.TopicReadAs(tenant, use.Name), new(use.From), new(use.To)));

@@ -330,12 +330,15 @@ public sealed class ClientChangesTests
         Assert.Equal((7, EpochEnds.NotTruncated), (EndFromLedger(returned, Us, epoch: 0), EndFromLedger(returned, Us, first)));
     }
 
-    [Fact]
-    public void A_further_switch_before_the_lost_region_returns_sends_only_its_consumers_back()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_further_switch_after_a_loss_sends_only_the_lost_regions_consumers_back(bool hasReturned)
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));
         _ledger.FailOver(Us, [5, 7]);
-        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { KafkaReplicas = [new(Ap, OrdersId, IsFilling: false)] });
+        var cuts = hasReturned ? [] : _ledger.Orders.Cuts;
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { Cuts = cuts, KafkaReplicas = [new(Ap, OrdersId, IsFilling: false)] });
         _ledger.Do(new FederationCommand.ChangeClients("demo", Routing.Number, new(Routing.Routes, 0, [])));
         _ledger.Do(new FederationCommand.EndClientChange("demo", Routing.Number, null, [new("ap", 1)], null));
         Assert.Equal(7, EndFromLedger(_ledger.Orders, Ap, epoch: 0));

@@ -2,7 +2,6 @@ using Federation.Core.Clients;
 using Federation.Core.Drills;
 using Protocol.Transport;
 using Tests.Simulation.Federated.Checks;
-using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Operating;
 
 namespace Tests.Simulation.Federated.Following;
@@ -94,10 +93,11 @@ internal sealed class Followers(World world)
             }
 
             world.Story.Tell($"the followers are sent from {before} to {Region}");
-            world.Story.Count(Routing.IsAfterLoss ? "followers sent away after a loss" : "followers handed over");
-            var isExplained = AreSent || round.Has(Fault.OldLedger) || (Routing.IsAfterLoss && !world.IsCalm);
+            var isLoss = Routing.IsAfterLoss && !world.IsCalm;
+            world.Story.Count(isLoss ? "followers sent away after a loss" : "followers handed over");
+            var isExplained = AreSent || round.Has(Fault.OldLedger) || isLoss;
             Invariant.Require("F4", isExplained, $"without a command or a loss, {Region} takes the followers from {before}");
-            if (Routing.IsAfterLoss)
+            if (isLoss)
             {
                 var isFenced = world.Ledger.Topics.Values.Any(
                     topic => topic is { IsLeased: true, Move: { Cause: not null, IsRestore: false } move } && move.From.Name == before);
@@ -119,14 +119,14 @@ internal sealed class Followers(World world)
     }
 
     /// <summary>
-    /// Whether a loss has sent other clients to their region in this round, and the record is from after their topic's last failover.
-    /// Gateways cannot tell those clients from them, because the epochs of Apache Kafka are alike.
+    /// Whether clients have changed regions in this round during the minutes of a loss, and the offset is from after the topic's failover.
+    /// Gateways cannot tell the followers from the lost region's clients, because the epochs of Apache Kafka are alike.
     /// </summary>
-    public bool MayGoBackTo(Stored record) => Routing is { IsAfterLoss: true } routing && routing.Number != _routesBefore
+    public bool MayGoBackTo(int partition, long offset) => Routing is { IsAfterLoss: true } routing && routing.Number != _routesBefore
         && routing.ShiftOf(Region) > 0 && world.Ledger.Topics[$"demo.{Topic.Name}"] is { LastFailover: > 0, HomeStart: var start } topic
         && ClientEpochs.HasForeignEpochs(topic)
-        && topic.Forks.SelectMany(static fork => fork.Ranges).Where(range => range.Partition == record.Partition)
-            .Select(static range => range.From).Append(start.ElementAtOrDefault(record.Partition)).Min() <= record.Offset;
+        && topic.Forks.SelectMany(static fork => fork.Ranges).Where(range => range.Partition == partition)
+            .Select(static range => range.From).Append(start.ElementAtOrDefault(partition)).Min() <= offset;
 
     /// <summary>The loss of a gateway's region that it did not know of; null for none.</summary>
     public Loss? LossAfter(GatewayView gateway) => _losses.Find(loss => loss.Region == gateway.Region

@@ -220,6 +220,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     {
         var records = new List<GroupRecord>();
         var errors = new ErrorCode[command.Offsets.Count];
+        var isUnstable = false;
         for (var i = 0; i < errors.Length; i++)
         {
             var (offset, committedMs, isStored) = command.Offsets[i];
@@ -234,7 +235,11 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             var isShare = command.Offsets[i].IsShare;
             committedMs = isShare && committedMs < 0 ? present?.CommitTimestampMs ?? 0 : committedMs;
             var order = new CommitOrder(command.Offsets[i].FencingEpoch, committedMs, offset.Offset);
-            var isNewer = present is null || order.IsAfter(new(present.FencingEpoch, present.CommitTimestampMs, present.Offset));
+            bool IsAfter(CommittedOffset? one) => one is null || order.IsAfter(new(one.FencingEpoch, one.CommitTimestampMs, one.Offset));
+            var isNewer = IsAfter(present);
+
+            // If only an open transaction has a newer offset, it may still abort. So the caller has to send the commit again.
+            isUnstable |= !isNewer && IsAfter(FindOffset(command.GroupId, offset.Topic, offset.Partition));
             if (isNewer && GroupStrings.Fits(command.GroupId) && (offset.Metadata?.Length ?? 0) <= settings.OffsetMetadataMaxUnits)
             {
                 records.Add(new GroupRecord.OffsetStored(
@@ -246,7 +251,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             }
         }
 
-        return new(records, new LedgerReply(ErrorCode.None, errors));
+        return new(records, new LedgerReply(isUnstable ? ErrorCode.UnstableOffsetCommit : ErrorCode.None, errors));
     }
 
     private Decision<GroupRecord, LedgerReply> DecideReplace(GroupCommand.ReplaceOffsets command, Now now)

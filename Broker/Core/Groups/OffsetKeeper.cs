@@ -167,7 +167,7 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
             return;
         }
 
-        var reply = new GroupReply.Offsets(ErrorCode.None, decision.Reply.Partitions);
+        var reply = new GroupReply.Offsets(decision.Reply.Error, decision.Reply.Partitions);
         if (group is null && records.Count == 0)
         {
             table.Answer(input.Request, reply);

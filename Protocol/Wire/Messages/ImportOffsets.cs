@@ -91,7 +91,10 @@ public sealed partial class ImportOffsetsResponse
     [KafkaStruct]
     public sealed partial class GroupResult
     {
-        /// <summary>NON_EMPTY_GROUP: the group consumes in this cluster. Send the offsets again: its members may be gone by then.</summary>
+        /// <summary>
+        /// NON_EMPTY_GROUP: the group consumes in this cluster. UNSTABLE_OFFSET_COMMIT: an open transaction has a newer offset. Send the
+        /// offsets again: the members may be gone by then, and the transaction aborted.
+        /// </summary>
         [Field("0+")]
         public short ErrorCode { get; set; }
 

@@ -154,14 +154,19 @@ public class PendingOffsetsTests
         Assert.Equal(after, _world.Fetch());
     }
 
-    [Fact]
-    public void An_older_commit_from_another_region_does_not_replace_a_pending_offset()
+    [Theory]
+    [InlineData(true, 7)]
+    [InlineData(false, 3)]
+    public void An_older_commit_from_another_region_waits_for_the_end_of_a_pending_offset(bool isCommit, long after)
     {
         _world.CommitInTransaction(A, 7);
         var imported = new ImportedOffset(new OffsetToCommit("t", GroupWorld.IdOf("t"), 0, 3, -1, null), _world.Now.WallMs - 1);
-        _world.Send(r => new GroupInput.ImportOffsets(r, GroupWorld.Group, [imported]));
-        _world.EndTransaction(A, isCommit: true);
-        Assert.Equal(7, _world.Fetch());
+        ErrorCode Import() =>
+            _world.ReplyTo<GroupReply.Offsets>(_world.Send(r => new GroupInput.ImportOffsets(r, GroupWorld.Group, [imported])))!.Error;
+
+        Assert.Equal(ErrorCode.UnstableOffsetCommit, Import());
+        _world.EndTransaction(A, isCommit);
+        Assert.Equal((ErrorCode.None, after), (Import(), _world.Fetch()));
     }
 
     [Fact]

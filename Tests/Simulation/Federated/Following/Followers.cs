@@ -189,6 +189,11 @@ internal sealed class Followers(World world)
             .FirstOrDefault()));
         await World.EventuallyAsync(
             "F2", () => Task.FromResult(Readings.FirstUnread(logs) is { } record ? $"the group has skipped {record}" : null));
+        if (_members.SelectMany(static member => member.Owned).ToList() is [var first, var second] && first.Partition != second.Partition)
+        {
+            Array.ForEach([first, second], Readings.Settle);
+        }
+
         _isAuditing = false;
     }
 

@@ -43,6 +43,12 @@ internal sealed class Readings(World world, Followers followers)
         }
     }
 
+    /// <summary>
+    /// An audit has seen that this is the only owner of its partition. It may be older than one in a region that the group has left again
+    /// without a hand-over.
+    /// </summary>
+    public void Settle(Ownership owner) => _newest[owner.Partition] = owner;
+
     /// <summary>A record that the group still has to read; null if there is none.</summary>
     public Stored? FirstUnread(TopicLogs logs)
     {

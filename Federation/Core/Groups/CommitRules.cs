@@ -43,7 +43,11 @@ public static class CommitRules
 
     /// <summary>What a region sends of its commits. Until a reader's copy is truncated, they count as older than the failover.</summary>
     internal static IEnumerable<GroupCommit> SentBy(RegionId region, IEnumerable<GroupCommit> commits, FederationImage image) =>
-        ForPresentTopics(commits, image).Select(commit => AwaitsCopy(commit, image, region) ? commit with { LastFailover = 0 } : commit);
+        ForPresentTopics(commits, image).Select(commit => commit with
+        {
+            LastFailover = AwaitsCopy(commit, image, region) ? 0 : commit.LastFailover,
+            FencingEpoch = FencingEpochOf(commit, image, region),
+        });
 
     /// <summary>
     /// Whether a region can import a commit now. After a failover, it may have records that the new home lacks, at offsets where the new home has others. Commits wait until it
@@ -94,6 +98,15 @@ public static class CommitRules
     /// <summary>Whether a commit was made before an operator deleted its group. It may still be on its way between regions then.</summary>
     public static bool IsOfDeletedGroup(GroupCommit commit, FederationImage image) =>
         commit.CommittedMs > 0 && commit.CommittedMs <= Consumers.GroupRules.EntryOf(image, commit.Group).DeletedMs;
+
+    /// <summary>
+    /// Apache Kafka stores no fencing epochs. But a bundle's group commits in its home, so the home's own commits get the present epoch.
+    /// Otherwise mirrors would keep a former home's last commit if its clock was ahead.
+    /// </summary>
+    private static long FencingEpochOf(GroupCommit commit, FederationImage image, RegionId region) =>
+        commit is { FencingEpoch: 0, IsImported: false } && image.Topics.GetValueOrDefault(commit.Topic) is { IsPromoting: false } topic
+        && topic.Home == region && topic.IsOnKafka(region) && image.BundleOf(topic)?.HasIdOnCluster(commit.Group) == true
+            ? topic.FencingEpoch : commit.FencingEpoch;
 
     private static bool AwaitsCopy(GroupCommit commit, FederationImage image, RegionId region) =>
         image.ReaderOf(commit.Group, commit.Topic) is { } reader && image.Topics.TryGetValue(commit.Topic, out var topic)

@@ -2,6 +2,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Mirror.Groups;
+using Kernel.Ids;
 using Tests.Unit.Homes;
 
 namespace Tests.Unit.KafkaReplicas;
@@ -130,6 +131,23 @@ public sealed class ImportedCommitsTests
         Assert.All(
             [outdated with { FencingEpoch = 3 }, outdated with { FencingEpoch = 0 }, outdated with { Group = "demo.billing" }],
             other => Assert.Equal(long.MaxValue, CommitRules.HighestReplaced(other, image, OrdersLedger.Eu)));
+    }
+
+    [Fact]
+    public void The_commits_of_a_bundles_home_on_Kafka_replace_a_former_homes_whatever_the_clocks_say()
+    {
+        var ledger = new OrdersLedger();
+        ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        KafkaReplica[] replicas = [new(OrdersLedger.Eu, Guid.NewGuid(), false), new(OrdersLedger.Us, Guid.NewGuid(), false)];
+        var image = ledger.Image.WithTopic(ledger.Orders with { FencingEpoch = 3, KafkaReplicas = [.. replicas] });
+        var own = Commit with { Group = "demo.app-job" };
+        var former = own with { Offset = 22, CommittedMs = 9_000, FencingEpoch = 2 };
+        bool Wins(RegionId region, GroupCommit commit) => CommitRules.SentBy(region, [commit], image).Single().Order.IsAfter(former.Order);
+
+        Assert.True(Wins(OrdersLedger.Eu, own));
+        Assert.False(Wins(OrdersLedger.Us, own));
+        Assert.False(Wins(OrdersLedger.Eu, own with { IsImported = true }));
+        Assert.False(Wins(OrdersLedger.Eu, own with { Group = "demo.billing" }));
     }
 
     [Fact]

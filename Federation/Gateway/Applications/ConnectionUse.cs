@@ -47,7 +47,9 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
             _lastMs = nowMs;
             if (_clientId is null && !_isClosed)
             {
-                (_clientId, _sinceMs) = (clientId[..Math.Min(clientId.Length, MaxClientIdChars)], nowMs);
+                // If this clock is behind the ledger's, a client that a loss has sent would seem to have been here before.
+                _sinceMs = Math.Max(nowMs, connection.Route.Place?.Routing.ChangedMs ?? 0);
+                _clientId = clientId[..Math.Min(clientId.Length, MaxClientIdChars)];
                 connection.Tenant.Applications.Open(this);
             }
         }

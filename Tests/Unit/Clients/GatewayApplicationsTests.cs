@@ -81,6 +81,18 @@ public sealed class GatewayApplicationsTests
         Assert.Equal(connections, Assert.Single(door.Node.Applications.Read(null)).Connections);
     }
 
+    [Fact]
+    public async Task A_client_that_comes_after_a_switch_is_not_older_than_it_if_the_ledgers_clock_is_ahead()
+    {
+        var (ledger, changedMs) = (new FederationLedger(), DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+        ledger.Apply(new FederationRecord.ClientsRouted("demo", ClientRouting.None with { ChangedMs = changedMs }));
+        await using var broker = BrokerWith(0);
+        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger), brokers: 1);
+        await using var client = await door.ConnectAsync();
+        await Door.CallAsync<HeartbeatResponse>(client, 4, new HeartbeatRequest { GroupId = "billing" });
+        Assert.Equal(changedMs, Assert.Single(door.Node.Applications.Read(null)).SinceMs);
+    }
+
     [Theory]
     [InlineData("orders")]
     [InlineData("orders.eu")]

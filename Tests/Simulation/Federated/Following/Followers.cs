@@ -123,7 +123,7 @@ internal sealed class Followers(World world)
     /// Gateways cannot tell the followers from the lost region's clients, because the epochs of Apache Kafka are alike.
     /// </summary>
     public bool MayGoBackTo(int partition, long offset) => Routing is { IsAfterLoss: true } routing && routing.Number != _routesBefore
-        && routing.ShiftOf(Region) > 0 && world.Ledger.Topics[$"demo.{Topic.Name}"] is { LastFailover: > 0, HomeStart: var start } topic
+        && routing.ShiftOf(Region) > 0 && world.Find(Topic) is { LastFailover: > 0, HomeStart: var start } topic
         && ClientEpochs.HasForeignEpochs(topic)
         && topic.Forks.SelectMany(static fork => fork.Ranges).Where(range => range.Partition == partition)
             .Select(static range => range.From).Append(start.ElementAtOrDefault(partition)).Min() <= offset;

@@ -18,12 +18,15 @@ internal static class GuardRules
     /// <summary>Whether the home or a mirror is on Apache Kafka.</summary>
     public static bool UsesKafka(this FederatedTopic topic) => topic.KafkaReplicas.Any(replica => topic.IsIn(replica.Region));
 
-    /// <summary>Whether a failover has taken the home from a region, which may have records that the topic lacks.</summary>
-    public static bool MayHaveLostRecordsOf(this FederatedTopic topic, RegionId region)
+    /// <summary>Whether a failover has taken the home from a region, so that the topic may lack records of a transaction there.</summary>
+    /// <param name="begunMs">When the transaction began. Its producer can repeat the commit long after the failover.</param>
+    public static bool MayHaveLostRecordsOf(this FederatedTopic topic, RegionId region, long begunMs)
     {
         var isFailingOver = topic.Move is { IsFailover: true } move
             && (move.From == region || move.LostBefore.Any(lost => lost.Region == region));
-        return topic.Home != region && (isFailingOver || topic.CutOf(region) is not null);
+        var mustTruncate = (topic.CutOf(region) ?? topic.FormerMirrorIn(region)?.Cut) is not null;
+        var hasTruncated = topic.Forks.Any(fork => fork.Region == region) && (!topic.Cuts.IsEmpty || topic.TruncatedMs >= begunMs);
+        return topic.Home != region && (isFailingOver || mustTruncate || hasTruncated);
     }
 
     /// <summary>

@@ -45,7 +45,7 @@ internal sealed class GuardedCommit(GatewayRequest r, WriteGuard guard, string i
                 continue;
             }
 
-            if (topic.MayHaveLostRecordsOf(Region) || (isOngoing && topic.Home != Region))
+            if (topic.MayHaveLostRecordsOf(Region, state.TransactionStartTimeMs) || (isOngoing && topic.Home != Region))
             {
                 r.Refusal = $"topic {topic.Name} has failed over to {topic.Home}, which may lack the transaction";
                 return ErrorCode.ProducerFenced;

@@ -61,6 +61,28 @@ public sealed class GuardRulesTests
     }
 
     [Fact]
+    public void A_commit_in_a_lost_home_stays_in_doubt_after_the_region_is_removed()
+    {
+        FailOverToUs();
+        _ledger.Do(new FederationCommand.RemoveRegion("eu", null, AcceptsLoss: true));
+
+        Assert.Empty(_ledger.Orders.Cuts);
+        Assert.True(_ledger.Orders.MayHaveLostRecordsOf(new("eu"), begunMs: 0));
+    }
+
+    [Fact]
+    public void After_a_lost_home_has_truncated_only_its_earlier_transactions_are_in_doubt()
+    {
+        FailOverToUs();
+        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", new("eu"), _ledger.Orders.FencingEpoch));
+        var truncatedMs = _ledger.Orders.TruncatedMs!.Value;
+
+        Assert.True(_ledger.Orders.MayHaveLostRecordsOf(new("eu"), begunMs: truncatedMs - 1));
+        Assert.False(_ledger.Orders.MayHaveLostRecordsOf(new("eu"), begunMs: truncatedMs + 1));
+        Assert.False(_ledger.Orders.MayHaveLostRecordsOf(new("us"), begunMs: truncatedMs - 1));
+    }
+
+    [Fact]
     public void A_new_home_on_Kafka_gathers_the_committed_records_between_other_transactions()
     {
         byte[][] log = [Record(1), Record(2), Marker(1, false), Record(1), Record(-1), Marker(1, true), Record(1)];
@@ -81,5 +103,12 @@ public sealed class GuardRulesTests
             batch.Append(0, new byte[1], new byte[1]);
             return batch.Build();
         }
+    }
+
+    private void FailOverToUs()
+    {
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us"));
+        _ledger.Do(new FederationCommand.NoteFenced("demo", "orders", _ledger.Orders.FencingEpoch, [7, 7]) { IsFailover = true });
+        _ledger.Do(new FederationCommand.NotePromoted("demo", "orders", new("us"), _ledger.Orders.FencingEpoch, [7, 7]));
     }
 }

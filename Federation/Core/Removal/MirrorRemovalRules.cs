@@ -53,6 +53,16 @@ internal static class MirrorRemovalRules
     public static IEnumerable<string> WhyNeeded(FederationImage image, IEnumerable<FederatedTopic> topics, RegionId region) =>
         topics.Where(topic => topic.IsIn(region)).Select(topic => WhyNeeded(image, topic, region)).OfType<string>();
 
+    /// <summary>
+    /// Why a gateway of another region must not connect to a region's brokers; null if it may. Only gateways stop writes to a former home
+    /// on Apache Kafka, and a move does not wait for those of a removed mirror. So they must have learned of that removal.
+    /// </summary>
+    /// <param name="version">The gateway's version of the ledger.</param>
+    internal static string? WhyNoWrites(FederationImage image, RegionId region, string from, long version) =>
+        version < image.Version && image.Topics.Values.Any(topic => !topic.FormerMirrors.IsEmpty && topic.IsOnKafka(region)
+            && topic.FormerMirrors.Any(former => former.Region.Name == from && former.Since > version))
+            ? $"a mirror in {from} was removed, and the gateway has not got that from the control ledger yet" : null;
+
     /// <summary>Why a region cannot get a mirror of a topic now; null if it can.</summary>
     public static string? WhyNotAdded(FederationImage image, FederatedTopic topic, RegionId region) =>
         topic.FormerMirrorIn(region) is { State: FormerMirrorState.Deleting } ? $"{region} is deleting its removed mirror of topic {topic.Name}; try again afterwards"

@@ -55,7 +55,12 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
         var (call, channel, index) = Open(isOfTenant);
         try
         {
-            var first = new TunnelBytes { Cluster = Cluster ?? "", WithoutSignIn = !SignsIn };
+            var first = new TunnelBytes { Cluster = Cluster ?? "", WithoutSignIn = !SignsIn, Region = options.Region.Name };
+            if (options.Directory is { } ledger)
+            {
+                first.LedgerVersion = ledger.Image.Version;
+            }
+
             if (broker is { } id)
             {
                 first.Broker = id;

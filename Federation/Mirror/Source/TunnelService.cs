@@ -1,4 +1,5 @@
 using Federation.Core.Links;
+using Federation.Core.Removal;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -30,6 +31,12 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
         }
 
         var first = requestStream.Current;
+        if (first.HasLedgerVersion
+            && MirrorRemovalRules.WhyNoWrites(options.View.Image, options.Region, first.Region, first.LedgerVersion) is { } why)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, why));
+        }
+
         var asked = LinkEnd.Of(options.Region, first.Cluster);
         Stream connected;
         try

@@ -1,11 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
+using Federation.Core.Homes;
 using Federation.Mirror;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kernel.Ids;
 using Protocol.Contracts.Tunnel;
 using Tests.Unit.Gateway;
+using Tests.Unit.WriteGuards;
 
 namespace Tests.Unit.Mirroring;
 
@@ -128,13 +131,39 @@ public class TunnelServiceTests
         using var secondBroker = await ConnectAsync(second, next);
     }
 
-    private static Task<MirrorNode> StartAsync(params int[] brokerPorts) => MirrorNode.StartAsync(new MirrorOptions
+    /// <summary>It would forward writes to Apache Kafka after a move that has not waited for it.</summary>
+    [Fact]
+    public async Task A_gateway_that_has_missed_the_removal_of_its_mirror_reaches_no_broker()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, Ports.Free());
+        listener.Start();
+        var (present, old) = (new KafkaLedger(), new KafkaLedger());
+        present.Do(new FederationCommand.RemoveMirror("demo", "orders", "us"));
+        await using var eu = await StartAsync(present, ((IPEndPoint)listener.LocalEndpoint).Port);
+        using var link = new Federation.Gateway.Upstream.HomeLink(
+            new("eu"), new() { Region = new("us"), Bind = null, Secret = new byte[32], LinkOf = LinkOf, Directory = old });
+
+        await using var refused = await link.ConnectAsync(broker: null, "demo", names: null, isOfTenant: true, CancellationToken.None);
+        await Wait.UntilAsync(() => !refused.IsOpen);
+        Assert.False(listener.Pending());
+
+        old.Do(new FederationCommand.RemoveMirror("demo", "orders", "us"));
+        present.Do(new FederationCommand.CreateTopic("demo", "later", 1, "eu", [], new Dictionary<string, string>()));
+        await using var accepted = await link.ConnectAsync(broker: null, "demo", names: null, isOfTenant: true, CancellationToken.None);
+        using var broker = await listener.AcceptSocketAsync().WaitAsync(Patience);
+
+        Uri LinkOf(RegionId region) => new($"http://{eu.LinkEndPoint}");
+    }
+
+    private static Task<MirrorNode> StartAsync(params int[] brokerPorts) => StartAsync(new TestView(), brokerPorts);
+
+    private static Task<MirrorNode> StartAsync(IFederationView view, params int[] brokerPorts) => MirrorNode.StartAsync(new MirrorOptions
     {
         Region = new("eu"),
         Bootstrap = [.. brokerPorts.Select(static port => new DnsEndPoint("127.0.0.1", port))],
         LinkBind = new IPEndPoint(IPAddress.Loopback, Ports.Free()),
         LinkOf = _ => null,
-        View = new TestView(),
+        View = view,
     });
 
     private static async Task<Socket> ConnectAsync(AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> call, TcpListener listener)

@@ -120,7 +120,10 @@ public sealed class FollowProgress
     internal void Forget(Predicate<string> isUnshared)
     {
         _topics.RemoveWhere(isUnshared);
-        _unsavedTopics.RemoveWhere(isUnshared);
+        if (_unsavedTopics.RemoveWhere(isUnshared) > 0 && _checkpoint is not null)
+        {
+            _checkpoint = _checkpoint with { Topics = [.. _checkpoint.Topics.Where(_unsavedTopics.Contains)] };
+        }
     }
 
     /// <summary>Forgets the topics whose bundle has changed or is gone. The offsets of its transactions were left out, and no commit log may have them any more.</summary>

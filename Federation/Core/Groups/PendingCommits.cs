@@ -13,6 +13,9 @@ public sealed class PendingCommits
     /// <summary>Number of pending commits.</summary>
     public int Count => _commits.Count;
 
+    /// <summary>The topic of each commit.</summary>
+    internal IEnumerable<string> Topics => _commits.Keys.Select(static key => key.Topic);
+
     /// <summary>Adds a commit, unless a later one of the same group and partition is already pending.</summary>
     public void Add(GroupCommit commit)
     {

@@ -123,7 +123,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             progress = _progress!;
         }
 
-        var newTopics = FindNewTopics(progress);
+        var (newTopics, isKafka) = (FindNewTopics(progress), _destination?.Kind == ClusterKind.ApacheKafka);
         using var channel = ServiceChannel.Open(address, _options.SecureConnections);
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         silence.CancelAfter(Silence);
@@ -165,6 +165,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 LeaveOutRemovedRecords(image);
                 _pending.Remove(commit => CommitRules.IsOfDeletedGroup(commit, image) || _route.Drops(image, commit));
                 _pending.RemoveForOtherTopics(topic => image.Topics.GetValueOrDefault(topic)?.HomeId, OtherTopicTimeout, now);
+                await AskClusterAsync(() => _saved.WatchAsync(isKafka ? [] : _pending.Topics)).ConfigureAwait(false);
                 await AskClusterAsync(() => destination.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }
 
@@ -172,7 +173,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             var saves = message.Positions.Count > 0 && now >= _nextSave;
             if (now >= _nextDiskCheck || (saves && progress.HasUnsaved))
             {
-                var (deleted, isKafka) = ((HashSet<string>?)null, _destination?.Kind == ClusterKind.ApacheKafka);
+                HashSet<string>? deleted = null;
                 await AskClusterAsync(async () => deleted = await _saved.TakeDeletedAsync(expires: isKafka).ConfigureAwait(false))
                     .ConfigureAwait(false);
                 _nextDiskCheck = now + DiskCheckInterval;
@@ -186,6 +187,11 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 }
 
                 progress.Forget(deleted.Contains);
+                if (deleted.Overlaps(newTopics))
+                {
+                    // This stream has sent some of their stored offsets already.
+                    return;
+                }
             }
 
             if (saves)

@@ -21,6 +21,7 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
     // Later versions have topic ids instead of names.
     private const short LastVersionWithNames = 9;
     private const short FirstFetchWithSeveralGroups = 8;
+    private const int MaxWatchedAtOnce = 10_000;
 
     private readonly string _group = InternalGroups.FollowerOf(source);
     private readonly HashSet<string> _topics = new(StringComparer.Ordinal);
@@ -86,6 +87,14 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
         _topics.ExceptWith(deleted);
         return deleted;
     }
+
+    /// <summary>
+    /// Call it before offsets are imported for some topics, so that <see cref="TakeDeletedAsync"/> notices their deletion from then on. A
+    /// checkpoint can wait for minutes. These marks have no topic id, so after a restart the topics still count as new.
+    /// </summary>
+    public Task WatchAsync(IEnumerable<string> topics) =>
+        topics.Where(topic => !_topics.Contains(topic)).Distinct().Take(MaxWatchedAtOnce).ToList() is { Count: > 0 } unmarked
+            ? SaveAsync(new(Guid.Empty, [], unmarked, TakenAt: default)) : Task.CompletedTask;
 
     /// <summary>Returns the topics that were saved. Those that do not exist in this cluster yet cannot be saved.</summary>
     public async Task<IReadOnlyList<string>> SaveAsync(FollowCheckpoint checkpoint)

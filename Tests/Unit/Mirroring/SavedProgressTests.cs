@@ -1,3 +1,4 @@
+using Federation.Core.Groups;
 using Federation.Mirror.Groups;
 using Protocol.Transport.Clusters;
 using Protocol.Wire.Messages;
@@ -23,6 +24,32 @@ public sealed class SavedProgressTests
         present.Remove("demo.orders");
         Assert.Equal("demo.orders", Assert.Single((await saved.TakeDeletedAsync())!));
         Assert.Empty((await saved.TakeDeletedAsync())!);
+    }
+
+    [Fact]
+    public async Task A_mirror_that_is_deleted_before_its_first_checkpoint_is_reported()
+    {
+        await using var broker = new FakeBroker();
+        List<string> present = ["demo.orders"];
+        Answer(broker, present, () => Fetched(present));
+        await using var client = new ClusterClient(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
+        var saved = new SavedProgress(client, "us");
+        await saved.WatchAsync(["demo.orders", "demo.orders"]);
+
+        present.Clear();
+        Assert.Equal("demo.orders", Assert.Single((await saved.TakeDeletedAsync())!));
+    }
+
+    [Fact]
+    public void A_waiting_checkpoint_does_not_save_a_deleted_mirror_as_copied()
+    {
+        var (progress, pending) = (new FollowProgress(Guid.AllBitsSet, [new(0, new(20, 0))], []), new PendingCommits());
+        progress.AddTopics(["demo.orders", "demo.notes"]);
+        pending.Add(new("demo.group", "demo.orders", 0, 7, -1, "", 0));
+        Assert.Null(progress.FindCheckpoint(pending, default));
+
+        progress.Forget(static topic => topic == "demo.orders");
+        Assert.Equal(["demo.notes"], progress.FindCheckpoint(new(), default)!.Topics);
     }
 
     [Theory]

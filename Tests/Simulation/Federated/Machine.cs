@@ -18,7 +18,7 @@ internal sealed class Machine(World world, string name, string region, IPAddress
     private const int RestartMs = 3_000;
 
     private VirtualProcess? _process;
-    private FederationHost? _host;
+    private IFederationView? _view;
     private CancellationTokenSource? _stop;
     private int _outages = 1;
 
@@ -52,8 +52,8 @@ internal sealed class Machine(World world, string name, string region, IPAddress
     /// <summary>When its last process has begun to start.</summary>
     public long BootedMs { get; private set; }
 
-    /// <summary>The ledger as its gateway knows it; null if none runs.</summary>
-    public FederationImage? Ledger => _host?.Regions is [var host] ? host.Find<GatewayPart>()?.Node.Options.Directory?.Image : null;
+    /// <summary>The ledger of its process, which changes until the process has ended; null if it has not started a gateway.</summary>
+    public FederationImage? Ledger => _view?.Image;
 
     /// <summary>Ends one outage. The process starts when all have ended.</summary>
     public void Start()
@@ -71,7 +71,7 @@ internal sealed class Machine(World world, string name, string region, IPAddress
     {
         _outages++;
         _process?.Kill();
-        (_process, _host, IsStarted) = (null, null, false);
+        (_process, _view, IsStarted) = (null, null, false);
     }
 
     /// <summary>SIGTERM.</summary>
@@ -109,7 +109,7 @@ internal sealed class Machine(World world, string name, string region, IPAddress
         var (options, mistakes) = RegionFile.Read($"{Folder}.yaml", variables);
         await using var host = await FederationHost.StartAsync(
             options ?? throw new InvalidDataException(string.Join('\n', mistakes)), loggers, stop);
-        (_host, IsStarted) = (host, true);
+        (_view, IsStarted) = (host.Regions is [var own] ? own.Find<GatewayPart>()?.Node.Options.Directory : null, true);
         world.Story.Tell($"{name} stops: {await host.UntilBrokerStopsAsync(stop) ?? "SIGTERM"}");
         IsStarted = false;
     }

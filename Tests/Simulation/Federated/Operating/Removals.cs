@@ -161,8 +161,9 @@ internal sealed class Removals(World world, Fed fed)
     /// <summary>Adopts an empty topic if no broker has the ledger's: its home has lost it before a mirror had it.</summary>
     public async Task<bool> BeginAgainAsync(string home)
     {
+        // A restore may still bring the topic back. A cancelled move never ends, because the home cannot confirm it without the topic.
         var brokers = world.Plan.Regions.SelectMany(region => world.BrokersOf(world.ClusterIn(region).Name));
-        if (world.Find(Topic) is not { Move: null } lost || Disks.HaveTopic(brokers, Topic.ClusterName))
+        if (world.Find(Topic) is not { Move: null or { IsCancelled: true } } lost || Disks.HaveTopic(brokers, Topic.ClusterName))
         {
             return false;
         }

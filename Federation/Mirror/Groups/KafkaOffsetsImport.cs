@@ -51,6 +51,9 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     /// <summary>Whether the cluster hides __consumer_offsets, so that each import first asks for the stored offsets.</summary>
     public bool IsPolling => _reading.IsCompleted && _log.IsHidden;
 
+    /// <summary>Whether the cluster has lost the commits that this import knows. It then stores nothing, and has to be replaced.</summary>
+    public bool HasLostCommits => _reading.IsCompleted && _log.IsLost;
+
     public async Task ImportAsync(Func<GroupCommit, bool> canImport)
     {
         _pending.Remove(static commit => commit.IsShare);
@@ -144,12 +147,12 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
     private async Task ReadAsync()
     {
-        while (!_stop.IsCancellationRequested && !_log.IsHidden)
+        while (!_stop.IsCancellationRequested && !_log.IsHidden && !_log.IsLost)
         {
             try
             {
                 // A cluster has the topic only after its first commit.
-                var isFound = await _log.FindAsync().ConfigureAwait(false);
+                var isFound = await _log.FindAsync().ConfigureAwait(false) && !_log.IsLost;
                 _isCurrent = !isFound && _log.TopicId == Guid.Empty && !_log.IsHidden;
                 Instant completeAt = default;
                 while (isFound && !_stop.IsCancellationRequested)

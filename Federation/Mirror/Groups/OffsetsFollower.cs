@@ -177,7 +177,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 await AskClusterAsync(async () => deleted = await _saved.TakeDeletedAsync(expires: isKafka).ConfigureAwait(false))
                     .ConfigureAwait(false);
                 _nextDiskCheck = now + DiskCheckInterval;
-                if (deleted is null)
+                if (deleted is null || destination is KafkaOffsetsImport { HasLostCommits: true })
                 {
                     // The destination remembers the commits that the cluster had.
                     (_progress, _destination) = (null, null);

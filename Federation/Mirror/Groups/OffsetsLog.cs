@@ -53,6 +53,9 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     /// <summary>Whether the cluster does not let this user read the topic. <see cref="OffsetsPoll"/> has to replace this reader.</summary>
     public bool IsHidden { get; private set; }
 
+    /// <summary>Whether the cluster has lost the topic that was found first, as it does with empty disks.</summary>
+    public bool IsLost { get; private set; }
+
     /// <summary>Whether each partition has been read to its end at least once.</summary>
     public bool IsFinished => _finished.Count == _positions.Count;
 
@@ -76,6 +79,8 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
         _clusterBrokers = layout.Brokers;
         IsHidden = IsHidden || topic.ErrorCode == (short)ErrorCode.TopicAuthorizationFailed
             || (topic.ErrorCode == (short)ErrorCode.UnknownTopicOrPartition && await HasGroupsWithoutTopicAsync().ConfigureAwait(false));
+        IsLost |= TopicId != Guid.Empty && !IsHidden
+            && (topic.ErrorCode == 0 ? topic.TopicId != TopicId : topic.ErrorCode == (short)ErrorCode.UnknownTopicOrPartition);
         if (topic.ErrorCode != 0 || IsHidden)
         {
             return false;

@@ -30,6 +30,26 @@ public class OffsetsLogTests
     }
 
     [Theory]
+    [InlineData(ErrorCode.None, false, false)]
+    [InlineData(ErrorCode.LeaderNotAvailable, true, false)]
+    [InlineData(ErrorCode.UnknownTopicOrPartition, true, true)]
+    [InlineData(ErrorCode.None, true, true)]
+    public async Task A_log_is_lost_if_it_disappears_or_gets_another_id(ErrorCode described, bool hasOtherId, bool isLost)
+    {
+        await using var broker = new FakeBroker();
+        var metadata = Described(broker, 1);
+        broker.Answer = received => new(received.Message is MetadataRequest ? metadata : new ListGroupsResponse());
+        await using var log = new OffsetsLog(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
+        Assert.True(await log.FindAsync());
+        Assert.False(log.IsLost);
+
+        metadata.Topics[0].ErrorCode = (short)described;
+        metadata.Topics[0].TopicId = hasOtherId ? new("00000000-0000-0000-0000-000000000007") : Guid.AllBitsSet;
+        await log.FindAsync();
+        Assert.Equal(isLost, log.IsLost);
+    }
+
+    [Theory]
     [InlineData(ErrorCode.TopicAuthorizationFailed, false, true)]
     [InlineData(ErrorCode.UnknownTopicOrPartition, true, true)]
     [InlineData(ErrorCode.UnknownTopicOrPartition, false, false)]

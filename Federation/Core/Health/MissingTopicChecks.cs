@@ -27,7 +27,7 @@ public static class MissingTopicChecks
                     RepairRules.AdoptionFirst(topic) + HowToRestore(topic) + (topic.Replicas().IsEmpty
                         ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup. "
                             + "If one of them does not start, it may have the only copy: its log says how to bring the topic back."
-                        : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."
+                        : $"Do not delete the topic: its mirrors have the only copy. {HowToFailOver(topic)}"
                             + Phrases.HowToUseRemovedMirror(topic) + HowToBeginAgain(topic)));
             }
             else if (topic.Mirrors.Contains(region) && open.Contains(name))
@@ -64,6 +64,12 @@ public static class MissingTopicChecks
         : !topic.IsSchemaLog ? $"If no disk of a broker has it, `fed topic delete {Phrases.Arguments(topic)}` deletes it in all regions"
         : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
 
+    private static string HowToFailOver(FederatedTopic topic) => topic.IsOnKafka(topic.Home)
+        ? $"Apache Kafka cannot copy it back. `fed failover --region {topic.Home} --accept-loss` makes a mirror the home, also for the "
+            + $"region's other topics. `fed failover plan --region {topic.Home}` shows what that would do."
+        : $"If {topic.Home} does not copy it back within a minute, `fed failover plan --region {topic.Home}` shows what a failover "
+            + "would do.";
+
     private static string HowToRestore(FederatedTopic topic) => !TieredTopics.IsOn(topic.Configs) ? ""
         : $"The bucket of {topic.Home} may have its records: `fed restore {Phrases.Arguments(topic)} --dry-run` with the region's --url shows them. ";
 
@@ -75,6 +81,11 @@ public static class MissingTopicChecks
             + $"of {topic.Home}{NeededSettings(topic)}, and take it over with `fed topic create {Phrases.Arguments(topic)} --adopt` "
             + "and the --home, --mirror and --failover that it had.";
 
-    private static string NeededSettings(FederatedTopic topic) => !topic.IsCommitLog ? ""
-        : $" with the settings {string.Join(", ", Bundles.FederatedBundle.LogConfigs().Select(static one => $"{one.Key}={one.Value}"))}";
+    /// <summary>An adopted topic keeps the settings that it has on the cluster. Apache Kafka does not know those for rpo.max.</summary>
+    private static string NeededSettings(FederatedTopic topic)
+    {
+        IEnumerable<KeyValuePair<string, string>> settings = topic.IsCommitLog ? Bundles.FederatedBundle.LogConfigs()
+            : topic.Configs.RemoveRange(topic.IsOnKafka(topic.Home) ? WriteGuards.KafkaRpo.Names : []);
+        return settings.Any() ? $" with the settings {string.Join(", ", settings.Select(static one => $"{one.Key}={one.Value}"))}" : "";
+    }
 }

@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Removal;
 using Federation.Core.Tenancy.Accounts;
@@ -66,6 +67,7 @@ public static class RemovalChecks
         FindingSubject.Topic(clusterName),
         $"the removed mirror of {clusterName} is not deleted yet: {why}",
         image.Topics.GetValueOrDefault(clusterName) is not { } topic ? null
+            : topic.ForkInPlace(region) is { } fork ? $"Save the records of the fork {fork.Topic}, and then discard it."
             : $"Start {topic.Home} and the topic's other mirrors. {region} then deletes the mirror by itself. If {topic.Home} is lost, add the mirror again with "
                 + $"`fed topic alter {Arguments(topic)} --mirror {region}`, and run `fed failover --region {topic.Home}`.");
 }

@@ -59,6 +59,31 @@ public sealed class HealthCheckTests
         Assert.Contains(@"First save these records with a consumer in us. Then run `kafka-topics.sh --delete --topic 'acme\.t'`", remedy, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false, "does not copy it back within a minute", "with the settings retention.ms=5, rpo.max=0, and")]
+    [InlineData(true, "`fed failover --region eu --accept-loss`", "with the settings retention.ms=5, and")]
+    public void The_advice_for_a_lost_topic_fits_its_cluster_and_keeps_its_settings(bool isOnKafka, string wayOut, string settings)
+    {
+        var topic = _ledger.Image.Topics["acme.t"];
+        var image = _ledger.Image.WithTopic(topic with
+        {
+            HomeId = Guid.AllBitsSet,
+            Configs = topic.Configs.Add("retention.ms", "5").Add("rpo.max", "0"),
+            KafkaReplicas = isOnKafka ? [new(new("eu"), Guid.AllBitsSet, IsFilling: false)] : [],
+        });
+        var remedy = Assert.Single(MissingTopicChecks.Of(new("eu"), image, [], new HashSet<string>(), image)).Remedy;
+        Assert.Contains(wayOut, remedy, StringComparison.Ordinal);
+        Assert.Contains(settings, remedy, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_advice_for_a_removed_mirror_with_a_fork_names_the_fork()
+    {
+        var fork = new TopicFork(new("us"), 2, "t.fork-2", [new(0, 10, 15)]) { InTopic = "t" };
+        var image = _ledger.Image.WithTopic(_ledger.Image.Topics["acme.t"] with { Forks = [fork] });
+        Assert.Contains("the fork t.fork-2", RemovalChecks.OfKept(new("us"), "acme.t", "why", image).Remedy, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void No_advice_deletes_a_topic_whose_removed_mirror_may_have_the_only_copy()
     {

@@ -27,7 +27,7 @@ internal sealed class ComparisonRunner(IFederationView ledger, Func<RegionId, IR
                 if (comparison.LaterMirrorStart is { } start && topic.IsOnKafka(mirror))
                 {
                     var (before, _) = await peer.ReadForkAsync(request.Topic, request.Partition, start - 1, cancel).ConfigureAwait(false);
-                    if (Retention.Keeps(MirroredConfigs.Of(topic), before, clock.WallMs))
+                    if (Retention.Keeps(topic, MirroredConfigs.Of(topic), before, clock.WallMs))
                     {
                         comparison.LacksStart();
                     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Federation.Core.Homes;
 using Protocol.Wire;
 using Protocol.Wire.Records;
 
@@ -14,12 +15,13 @@ internal static class Retention
     private const long MarginMs = 10 * 60_000;
 
     /// <summary>Whether a topic with these settings must still have the first of some batches. False if that is not known.</summary>
-    public static bool Keeps(IReadOnlyDictionary<string, string> settings, ReadOnlySpan<byte> batches, long nowMs)
+    public static bool Keeps(FederatedTopic topic, IReadOnlyDictionary<string, string> settings, ReadOnlySpan<byte> batches, long nowMs)
     {
         long? Number(string name) =>
             long.TryParse(HomeDefaults.ValueOf(settings, name), CultureInfo.InvariantCulture, out var number) ? number : null;
 
-        if (batches.Length < RecordBatchHeader.SizeBytes)
+        // A bundle's home trims the commit log by itself. After a failover, a mirror may have followed that further than the new home.
+        if (topic.IsCommitLog || batches.Length < RecordBatchHeader.SizeBytes)
         {
             return false;
         }

@@ -131,7 +131,7 @@ internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(Federate
         {
             var home = new ReadRecords(topic.Home, topic, partition, start - 1);
             yield return home;
-            if (Retention.Keeps(settings, home.Result.Records, machine.WallMs))
+            if (Retention.Keeps(topic, settings, home.Result.Records, machine.WallMs))
             {
                 Differences.Add((topic, DifferenceEffect.DeletesRecords, $"{to} lacks the records of {topic.Name}-{partition} before "
                     + $"offset {start}, so {topic.Home} would delete them. Remove the mirror, and add it again"));

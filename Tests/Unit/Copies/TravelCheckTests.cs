@@ -22,14 +22,15 @@ public sealed class TravelCheckTests
     [InlineData("-1", "604800000", 0, "has retention.ms=-1, but 604800000 in us")]
     [InlineData("-1", "-1", 100, "us lacks the records of t-0 before offset 100")]
     [InlineData("1000", "1000", 100, null)]
+    [InlineData("-1", "-1", 100, null, "__bundle_commits.app-")]
     public void A_mirror_on_Apache_Kafka_needs_the_homes_retention_and_all_that_it_keeps(
-        string home, string mirror, long mirrorStart, string? expected)
+        string home, string mirror, long mirrorStart, string? expected, string name = "t")
     {
-        var topic = new FederatedTopic(new("demo"), "t", 1, new("eu"), [Us], 1, HomeDefaults.Standard.Clear())
+        var topic = new FederatedTopic(new("demo"), name, 1, new("eu"), [Us], 1, HomeDefaults.Standard.Clear())
             .WithKafkaReplica(Us, new(Us, Guid.NewGuid(), IsFilling: false));
         object Answer(RegionCall call) => call switch
         {
-            ReadRegionSettings read => Settings(read.Region == Us ? mirror : home),
+            ReadRegionSettings read => Settings(topic, read.Region == Us ? mirror : home),
             RegionCall.ReadRecords read when read.Region == Us => (Array.Empty<byte>(), mirrorStart),
             _ => (MemoryLog.Batch(0, 100), 0L),
         };
@@ -85,6 +86,6 @@ public sealed class TravelCheckTests
         string what, string? own, string? earlier, string? other, bool isCopy, bool isAfterGap, bool follows) =>
         Assert.True(follows == GroupSettingsMirror.Follows(own, earlier, new("demo.g", "x", other, isCopy), isAfterGap), what);
 
-    private static RegionSettings Settings(string retention) =>
-        new([], [], new() { ["demo.t"] = new(HomeDefaults.Standard.SetItem("retention.ms", retention)) }, []);
+    private static RegionSettings Settings(FederatedTopic topic, string retention) =>
+        new([], [], new() { [topic.ClusterName] = new(HomeDefaults.Standard.SetItem("retention.ms", retention)) }, []);
 }

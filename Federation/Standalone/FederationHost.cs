@@ -254,7 +254,11 @@ public sealed class FederationHost : IAsyncDisposable
 
         var links = new HomeLinks(LinkOf, context.SecureConnections, new(context.MaxRoundTrip), context.Clock);
         Own(links);
-        context.Fence.Guard = new WriteGuard(context.Ledger, links, context.Clock) { IsUpgraded = () => context.Ledger.AllowsLongerLeases };
+        context.Fence.Guard = new WriteGuard(context.Ledger, links, context.Clock)
+        {
+            IsUpgraded = () => context.Ledger.AllowsLongerLeases,
+            HasCaughtUp = () => context.Ledger.HasCaughtUp,
+        };
         Own(context.Fence.Guard);
     }
 

@@ -5,6 +5,7 @@ using Federation.Core.Links;
 using Federation.Core.WriteGuards;
 using Hosting;
 using Kernel.Ids;
+using Kernel.Machines;
 
 namespace Federation.Clusters.WriteGuards;
 
@@ -20,6 +21,7 @@ internal sealed class WriteGuard(IFederationView ledger, IHomeLinks links, Clock
     private const string HasMoved = "the topic has got another home, which may lack the records";
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
 
+    private readonly Instant _startedAt = clock.Monotonic;
     private readonly ConcurrentDictionary<RegionId, HeldLeases> _leases = new();
     private readonly ConcurrentDictionary<(HomeTerm Term, int Partition), string> _stalled = new();
     private readonly ConditionalWeakTable<FederatedTopic, Owners> _owners = [];
@@ -29,6 +31,16 @@ internal sealed class WriteGuard(IFederationView ledger, IHomeLinks links, Clock
 
     /// <summary>Returns whether all processes of the federation have such a guard.</summary>
     public Func<bool> IsUpgraded { get; init; } = static () => true;
+
+    /// <summary>Returns whether this process has got the changes of the ledger that were made before it started.</summary>
+    public Func<bool> HasCaughtUp { get; init; } = static () => true;
+
+    /// <summary>
+    /// Why no commit may be sent now; null if it may. A process that has just started may not know of a failover, and a commit cannot be
+    /// taken back in the transaction's other topics. The wait has a limit, because regions also work while the ledger is unreachable.
+    /// </summary>
+    public string? WhyCommitsWait => HasCaughtUp() || clock.Monotonic - _startedAt >= DefaultTimeout ? null
+        : "the gateway has just started, and does not know yet whether the transaction's topics have failed over";
 
     /// <summary>The topics that may need it, according to the present ledger.</summary>
     public GuardedTopics Topics

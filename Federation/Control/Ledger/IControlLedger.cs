@@ -19,6 +19,9 @@ public interface IControlLedger : IFederationView
     /// <summary>Whether all replicas wait for leases as long as the announced `max-round-trip` requires. Older versions do not.</summary>
     bool AllowsLongerLeases => true;
 
+    /// <summary>Whether the image has all changes that were made before this process started. A stored copy may lack a failover.</summary>
+    internal bool HasCaughtUp => true;
+
     /// <summary>
     /// Executes a command on the node that decides for the ledger. When it returns, the change is durable and part of <see cref="IFederationView.Image"/>.
     /// Throws <see cref="IOException"/> when the ledger cannot be written or reached. The command may have been executed even then, so repeating a command must

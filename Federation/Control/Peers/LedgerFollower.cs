@@ -91,6 +91,8 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     /// <inheritdoc/>
     public bool AllowsLongerLeases => _replica?.Status.Level >= ControlCodec.Guarantees;
 
+    bool IControlLedger.HasCaughtUp => _isCurrent.Task.IsCompleted;
+
     /// <summary>Opens the copy in a folder, which may be empty, and begins to follow. Throws <see cref="InvalidDataException"/> when the copy is damaged.</summary>
     /// <param name="control">The control node that keeps the ledger.</param>
     /// <param name="region">The process's region, for the control node's log.</param>

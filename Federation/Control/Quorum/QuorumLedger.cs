@@ -78,6 +78,8 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     /// <inheritdoc/>
     public bool AllowsLongerLeases => Status?.Level >= ControlCodec.Guarantees;
 
+    bool IControlLedger.HasCaughtUp => _host?.Ready.IsCompletedSuccessfully == true;
+
     /// <summary>Whether this node has a state of the ledger. The replica of a node that still joins, or was stopped while it joined, has none.</summary>
     internal bool HasLedger => _host is { } host ? host.Status.Voters.Count > 0 : LedgerFolder.HasState(_options.Folder);
 

@@ -36,6 +36,8 @@ internal sealed class GuardedCommit(GatewayRequest r, WriteGuard guard, string i
             return ErrorCode.NotCoordinator;
         }
 
+        // Ask before the topics are read: the ledger may catch up in between.
+        var whyWait = guard.WhyCommitsWait;
         var isOngoing = state.TransactionState == "Ongoing";
         r.Connection.LastCommit = isOngoing ? state : r.Connection.LastCommit;
         foreach (var (name, partitions) in PartitionsOf(state))
@@ -59,7 +61,7 @@ internal sealed class GuardedCommit(GatewayRequest r, WriteGuard guard, string i
             }
         }
 
-        return Outcome(_written.Select(written => guard.WhyNoLease(written.Topic)));
+        return Outcome(_written.Select(written => whyWait ?? guard.WhyNoLease(written.Topic)));
     }
 
     /// <summary>Call it when the coordinator has accepted the commit. Returns the error that the client gets instead, or none.</summary>

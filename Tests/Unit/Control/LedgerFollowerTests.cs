@@ -73,6 +73,7 @@ public sealed class LedgerFollowerTests : IDisposable
         {
             await follower.WaitForStateAsync(CancellationToken.None).WaitAsync(Limit);
             await Wait.UntilAsync(() => ((IFederationView)follower).Trouble is null);
+            Assert.True(((IControlLedger)follower).HasCaughtUp);
         }
 
         using var silent = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
@@ -80,6 +81,7 @@ public sealed class LedgerFollowerTests : IDisposable
         await using var again = Follow(new Uri($"http://{silent.LocalEndpoint}"), "us");
         Assert.Equal(["eu"], again.Image.Regions.Keys);
         Assert.NotNull(((IFederationView)again).Trouble);
+        Assert.False(((IControlLedger)again).HasCaughtUp);
     }
 
     [Fact]

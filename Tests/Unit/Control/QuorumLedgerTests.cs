@@ -322,6 +322,28 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_node_that_starts_from_its_copy_has_caught_up_only_when_it_has_the_leaders_changes()
+    {
+        await FormAsync("eu");
+        var options = OptionsOf("eu/gateway-1", "gateway");
+        await using (var first = new QuorumLedger(options, Clock.System, NullLogger.Instance))
+        {
+            await first.StartAsync(CancellationToken.None).WaitAsync(Limit);
+        }
+
+        await _nodes["eu"].Ledger.ExecuteAsync(new FederationCommand.JoinRegion(new RegionId("eu")));
+        await StopAsync("eu");
+        await using var gateway = new QuorumLedger(options, Clock.System, NullLogger.Instance);
+        await gateway.StartAsync(CancellationToken.None).WaitAsync(Limit);
+        IControlLedger ledger = gateway;
+        Assert.False(ledger.HasCaughtUp);
+
+        await StartAsync("eu");
+        await Wait.UntilAsync(() => ledger.HasCaughtUp);
+        Assert.Equal(["eu"], gateway.Image.Regions.Keys);
+    }
+
+    [Fact]
     public async Task A_request_of_a_replica_that_is_being_opened_is_not_taken_for_that_of_another_quorum()
     {
         await FormAsync("eu");

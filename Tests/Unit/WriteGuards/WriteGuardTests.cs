@@ -83,6 +83,18 @@ public sealed class WriteGuardTests : IHomeLinks, IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(false, 0, true)]
+    [InlineData(false, 9, true)]
+    [InlineData(true, 0, false)]
+    [InlineData(false, 10, false)]
+    public void After_a_start_commits_wait_a_limited_time_for_the_current_ledger(bool hasCaughtUp, int seconds, bool waits)
+    {
+        using var guard = new WriteGuard(_ledger, this, _clock) { HasCaughtUp = () => hasCaughtUp };
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        Assert.Equal(waits, guard.WhyCommitsWait is not null);
+    }
+
     public void Dispose() => _guard.Dispose();
 
     Uri? IHomeLinks.LinkOf(RegionId region) => new("http://127.0.0.1");

@@ -103,7 +103,8 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
                 format is null ? Error : parsed.InvocationConfiguration.Output);
         }
 
-        Output.SayIfEmpty(parsed, list.Switches, $"No clients go {(body.Action == "back" ? "back to" : "from")} {body.From}.");
+        Output.SayIfEmpty(parsed, list.Switches, body.Action != "back" ? $"No clients go from {body.From}."
+            : $"No clients go back to {body.From}. To end a switch that was made without --from, use --back with --tenant alone.");
         foreach (var (tenant, state, reason, _, _) in list.Switches)
         {
             Say(state switch

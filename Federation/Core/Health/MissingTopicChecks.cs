@@ -81,11 +81,16 @@ public static class MissingTopicChecks
             + $"of {topic.Home}{NeededSettings(topic)}, and take it over with `fed topic create {Phrases.Arguments(topic)} --adopt` "
             + "and the --home, --mirror and --failover that it had.";
 
-    /// <summary>An adopted topic keeps the settings that it has on the cluster. Apache Kafka does not know those for rpo.max.</summary>
-    private static string NeededSettings(FederatedTopic topic)
-    {
-        IEnumerable<KeyValuePair<string, string>> settings = topic.IsCommitLog ? Bundles.FederatedBundle.LogConfigs()
-            : topic.Configs.RemoveRange(topic.IsOnKafka(topic.Home) ? WriteGuards.KafkaRpo.Names : []);
-        return settings.Any() ? $" with the settings {string.Join(", ", settings.Select(static one => $"{one.Key}={one.Value}"))}" : "";
-    }
+    /// <summary>
+    /// The settings with which a lost topic has to be created again. An adopted topic keeps those that it has on the cluster, whose
+    /// defaults may have changed. Apache Kafka does not know those for rpo.max.
+    /// </summary>
+    internal static IEnumerable<KeyValuePair<string, string>> SettingsToCreate(FederatedTopic topic) =>
+        topic.IsCommitLog ? Bundles.FederatedBundle.LogConfigs()
+        : (topic.Defaults?.SetItems(topic.Configs) ?? topic.Configs)
+            .RemoveRange(topic.IsOnKafka(topic.Home) ? WriteGuards.KafkaRpo.Names : []);
+
+    private static string NeededSettings(FederatedTopic topic) =>
+        string.Join(", ", SettingsToCreate(topic).Select(static one => $"{one.Key}={one.Value}")) is { Length: > 0 } settings
+            ? $" with the settings {settings}" : "";
 }

@@ -60,8 +60,8 @@ public sealed class HealthCheckTests
     }
 
     [Theory]
-    [InlineData(false, "does not copy it back within a minute", "with the settings retention.ms=5, rpo.max=0, and")]
-    [InlineData(true, "`fed failover --region eu --accept-loss`", "with the settings retention.ms=5, and")]
+    [InlineData(false, "does not copy it back within a minute", "with the settings retention.bytes=7, retention.ms=5, rpo.max=0, and")]
+    [InlineData(true, "`fed failover --region eu --accept-loss`", "with the settings retention.bytes=7, retention.ms=5, and")]
     public void The_advice_for_a_lost_topic_fits_its_cluster_and_keeps_its_settings(bool isOnKafka, string wayOut, string settings)
     {
         var topic = _ledger.Image.Topics["acme.t"];
@@ -69,6 +69,7 @@ public sealed class HealthCheckTests
         {
             HomeId = Guid.AllBitsSet,
             Configs = topic.Configs.Add("retention.ms", "5").Add("rpo.max", "0"),
+            Defaults = topic.Configs.Add("retention.ms", "-1").Add("retention.bytes", "7"),
             KafkaReplicas = isOnKafka ? [new(new("eu"), Guid.AllBitsSet, IsFilling: false)] : [],
         });
         var remedy = Assert.Single(MissingTopicChecks.Of(new("eu"), image, [], new HashSet<string>(), image)).Remedy;

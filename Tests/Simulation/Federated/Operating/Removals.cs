@@ -1,5 +1,5 @@
 using Federation.Core.Bundles;
-using Federation.Core.WriteGuards;
+using Federation.Core.Health;
 using Protocol.Contracts.Control;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
@@ -173,8 +173,7 @@ internal sealed class Removals(World world, Fed fed)
         using var client = new KafkaClient(world, home) { Server = (broker, MachineConfig.BrokerPort) };
         var request = new CreateTopicsRequest { TimeoutMs = 5_000 };
         request.Topics.Add(new() { Name = Topic.ClusterName, NumPartitions = lost.Partitions, ReplicationFactor = -1 });
-        var settings = lost.Defaults?.SetItems(lost.Configs) ?? lost.Configs;
-        foreach (var (name, value) in settings.RemoveRange(lost.IsOnKafka(lost.Home) ? KafkaRpo.Names : []))
+        foreach (var (name, value) in MissingTopicChecks.SettingsToCreate(lost))
         {
             request.Topics[0].Configs.Add(new() { Name = name, Value = value });
         }

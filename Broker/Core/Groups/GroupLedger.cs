@@ -195,7 +195,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     /// committed while a clock was ahead.
     /// </summary>
     /// <param name="isLogged">If the group belongs to a bundle, its commit log gets the offset.</param>
-    /// <param name="afterMs">See <see cref="Group.RefusedMs"/>.</param>
+    /// <param name="afterMs">The time of an earlier commit that is not stored here, such as <see cref="Group.RefusedMs"/>.</param>
     internal CommittedOffset NextCommit(
         string groupId, OffsetToCommit offset, Now now, bool isLogged = false, long expiresMs = -1, long afterMs = 0)
     {
@@ -263,7 +263,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             if (offset.Offset >= 0)
             {
                 // An offset that is restored with its earlier time must not replace what the next home has committed since.
-                var value = NextCommit(command.GroupId, offset, now, isLogged: true);
+                var value = NextCommit(command.GroupId, offset, now, isLogged: true, afterMs: -Math.Clamp(committedMs, -long.MaxValue, 0));
                 value = committedMs < 0 ? value : value with { CommitTimestampMs = committedMs, FencingEpoch = 1, CommitLogId = default };
                 records.Add(new GroupRecord.OffsetStored(command.GroupId, offset.Topic, offset.Partition, value));
             }

@@ -150,9 +150,9 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         var open = describe.Result.Open.Where(found => committed.Contains((found.TopicId, found.Index), found.ProducerId, found.First, found.End) && Bug != CutBug.OpenNotCommitted);
         yield return new All(open.GroupBy(static found => (found.TopicId, found.Index)).Select(same => AppendMarkers([.. same], describe.Result)), PartitionsAtOnce);
 
-        if (LastOffsets(machine, bundle, tail).ToList(Log.HomeSince) is { Count: > 0 } last)
+        if (LastOffsets(machine, bundle, tail).ForNewHome() is { Count: > 0 } last)
         {
-            yield return new BundleCall.ReplaceOffsets(last.ConvertAll(static offset => (offset, -1L)));
+            yield return new BundleCall.ReplaceOffsets(last);
         }
     }
 

@@ -24,9 +24,21 @@ internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> m
         }
     }
 
-    /// <summary>The last offset of each group and partition, as a checkpoint of a home has it. The timestamps of other homes mean nothing there.</summary>
+    /// <summary>
+    /// The last offset of each group and partition, as a checkpoint of a home has it. The timestamps of other homes are negated, so that
+    /// every commit of this home is later.
+    /// </summary>
     public List<GroupOffset> ToList(long homeSince) =>
-        [.. _offsets.Values.Select(last => Copy(last.Offset, last.HomeSince == homeSince ? last.Offset.CommittedMs : -1))];
+    [
+        .. _offsets.Values.Select(last => Copy(last.Offset, last.HomeSince == homeSince ? last.Offset.CommittedMs : Negated(last.Offset))),
+    ];
+
+    /// <summary>
+    /// The last offsets, as a new home commits them again. Its commits get later timestamps than the former homes' ones. Otherwise these
+    /// would win when they come back through Apache Kafka, which stores no fencing epochs.
+    /// </summary>
+    public List<(GroupOffset Offset, long CommittedMs)> ForNewHome() =>
+        [.. _offsets.Values.Select(static last => (last.Offset, Negated(last.Offset)))];
 
     /// <summary>The offsets that the groups had before the first of some transactions, each with the time of its commit.</summary>
     public IEnumerable<(GroupOffset Offset, long CommittedMs)> Before(IEnumerable<LoggedRecord> records) =>
@@ -39,6 +51,8 @@ internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> m
     /// </summary>
     public IEnumerable<(GroupOffset Offset, long CommittedMs)> Removals(IEnumerable<LoggedRecord> records) =>
         FirstIn(records).Select(static first => (At(first, -1), 0L));
+
+    private static long Negated(GroupOffset offset) => offset.CommittedMs > 0 ? -offset.CommittedMs : Math.Min(offset.CommittedMs, -1);
 
     private static GroupOffset At(GroupOffset key, long offset) =>
         new() { Group = key.Group, Topic = key.Topic, TopicId = key.TopicId, Index = key.Index, Offset = offset };

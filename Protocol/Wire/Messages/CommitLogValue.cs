@@ -82,7 +82,10 @@ public sealed partial class CommitLogValue
         [Field("0+", Meaning = Meaning.Opaque)]
         public string Metadata { get; set; } = "";
 
-        /// <summary>The commit's timestamp, which rises with each commit in one home. A coordinator may repeat a record late, so this decides which one is the later.</summary>
+        /// <summary>
+        /// The commit's timestamp, which rises with each commit in one home. A coordinator may repeat a record late, so this decides which
+        /// one is the later. A checkpoint has the negated timestamp for a commit of an earlier home, or -1.
+        /// </summary>
         [Field("0+")]
         public long CommittedMs { get; set; }
 

@@ -20,8 +20,8 @@ public sealed partial class ImportOffsetsRequest
     public ReadOnlyMemory<byte> Proof { get; set; }
 
     /// <summary>
-    /// The offsets are those of a bundle's commit log. They replace later ones too, also in groups with members. An offset of -1 deletes the stored one, and a commit time
-    /// of -1 means now.
+    /// The offsets are those of a bundle's commit log. They replace later ones too, also in groups with members. An offset of -1 deletes
+    /// the stored one. A negative commit time means now, but later than its absolute value; older brokers take now.
     /// </summary>
     [Field("0+", Tag = 1, Tagged = "0+")]
     public bool Replaces { get; set; }

@@ -45,6 +45,18 @@ public class ImportedOffsetsTests
         Assert.Equal(3, _world.Fetch());
     }
 
+    /// <summary>The former home's commit comes back through Apache Kafka, so it has no fencing epoch.</summary>
+    [Fact]
+    public void The_commits_of_a_bundles_new_home_are_later_than_that_of_the_commit_log()
+    {
+        var aheadMs = _world.Now.WallMs + 3_600_000;
+        var logged = new ImportedOffset(new OffsetToCommit("t", GroupWorld.IdOf("t"), 0, 10, -1, null), -aheadMs);
+        _world.Send(r => new GroupInput.ImportOffsets(r, GroupWorld.Group, [logged]) { Replaces = true });
+        _world.Commit(20);
+        Import(10, aheadMs);
+        Assert.Equal(20, _world.Fetch());
+    }
+
     [Fact]
     public void A_commit_replaces_one_that_was_made_while_the_other_regions_clock_was_ahead()
     {

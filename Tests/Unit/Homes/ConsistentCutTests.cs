@@ -99,6 +99,28 @@ public sealed class ConsistentCutTests
         Assert.Equal(9, Assert.Single(offsets.ToList(homeSince: 0)).Offset);
     }
 
+    [Fact]
+    public void Each_later_home_learns_when_an_offset_was_committed_and_its_own_commits_replace_it()
+    {
+        HashSet<Guid> members = [Member];
+        var (first, second) = (new LoggedOffsets(Bundle, members), new LoggedOffsets(Bundle, members));
+        first.Add(Committed(homeSince: 0, offset: 5, timeMs: 900));
+        Assert.Equal(-900, Assert.Single(first.ForNewHome()).CommittedMs);
+
+        second.Add(new() { HomeSince = 2, Offsets = first.ToList(homeSince: 2) });
+        Assert.Equal(-900, Assert.Single(second.ForNewHome()).CommittedMs);
+
+        // An older broker commits with its own time.
+        second.Add(Committed(homeSince: 2, offset: 9, timeMs: 100));
+        Assert.Equal(9, Assert.Single(second.ForNewHome()).Offset.Offset);
+
+        static CommitLogValue Committed(long homeSince, long offset, long timeMs) => new()
+        {
+            HomeSince = homeSince,
+            Offsets = [new() { Group = "demo.app-group", TopicId = Member, Offset = offset, CommittedMs = timeMs }],
+        };
+    }
+
     [Theory]
     [InlineData(3, ErrorCode.None)]
     [InlineData(2, ErrorCode.TransactionCoordinatorFenced)]

@@ -56,13 +56,13 @@ internal readonly record struct LogProbe(long From, BatchDigest? Batch, RecordDi
         }
 
         var (only, without) = Record is null ? (other, this) : (this, other);
-        var mayBeCompacted = isCompacted && !without.HasOwnMarker();
-        return mayBeCompacted || only.Record is null || only.IsInTransaction ? null : false;
+        var mayBeLeftOut = (isCompacted || only.IsInTransaction) && !without.HasOwnMarker();
+        return mayBeLeftOut || only.Record is null ? null : false;
     }
 
     /// <summary>
     /// Whether the offset has never had a record, because it has a transaction's marker, or the one with which a new home fences links.
-    /// Only markers have a producer and no sequence. Those with which a link fills gaps may replace compacted records.
+    /// Only markers have a producer and no sequence. Those with which a link fills gaps may replace compacted or aborted records.
     /// </summary>
     private bool HasOwnMarker() => Batch is { Origin: (_, >= 0 and var producerId, -1) } batch && batch.BaseOffset == From
         && (producerId == GapMarkers.RecordsProducerId || !GapMarkers.IsOfLink(producerId));

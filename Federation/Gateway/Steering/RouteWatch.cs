@@ -98,7 +98,7 @@ internal sealed class RouteWatch(GatewayOptions options, HomeClusters homes, Act
             }
 
             _seen = image;
-            CutOff.Note(image, _leased, hasLedger, now);
+            CutOff.Note(image, _leased, hasLedger, now, isRepeated: _routed.Count > 0);
             _regions.Values.ToList().ForEach(region => region.Note(hasLedger, now));
             if (hasChanged || now >= _sweepAt)
             {

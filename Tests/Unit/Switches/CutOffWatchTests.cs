@@ -31,5 +31,21 @@ public sealed class CutOffWatchTests
         Assert.False(_watch.IsCutOff("demo", At(40)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_gateway_that_was_frozen_waits_for_the_ledger_again(bool isRepeated)
+    {
+        _watch.Note(_ledger.Image, [], hasLedger: true, At(1), isRepeated);
+        Assert.Equal((false, isRepeated), (_watch.IsCutOff("demo", At(2)), _watch.IsCutOff("demo", At(60))));
+
+        // The process has not noticed yet that its connection is lost.
+        _watch.Note(_ledger.Image, [], hasLedger: true, At(60), isRepeated);
+        _watch.Note(_ledger.Image, [], hasLedger: false, At(61), isRepeated);
+        Assert.Equal(isRepeated, _watch.IsCutOff("demo", At(61)));
+        _watch.Note(_ledger.Image, [], hasLedger: true, At(62), isRepeated);
+        Assert.False(_watch.IsCutOff("demo", At(62)));
+    }
+
     private static Instant At(int seconds) => default(Instant) + TimeSpan.FromSeconds(seconds);
 }

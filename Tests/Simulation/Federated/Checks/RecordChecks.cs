@@ -20,7 +20,8 @@ internal sealed class RecordChecks(World world, Round round)
             }
 
             var hasLostMarker = write.Transaction is not null && round.WasRemoved(write) && uncommitted.Has(write);
-            if ((round.Destroyed.Contains(write.Id) && !IsReplacedInFork(write, inForks)) || (hasLostMarker && !round.MayFork(write)))
+            if ((round.Destroyed.Contains(write.Id) && !IsReplacedInFork(write, inForks)) || (hasLostMarker && !round.MayFork(write))
+                || (IsCompactedAfterAbort(write) && !uncommitted.Has(write) && !inForks.Contains(write.Id)))
             {
                 RequireReport(write);
                 world.Story.Count("records excused: their last copy was on a lost disk");
@@ -73,6 +74,10 @@ internal sealed class RecordChecks(World world, Round round)
     private bool IsReplacedInFork(Write write, IEnumerable<int> inForks) => write.Topic.IsCompacted && round.LosesDisks
         && inForks.Select(id => world.History.Writes[id]).Any(later => later.IsAcknowledged && later.Offset > write.Offset
             && TopicLogs.KeyOf(later) == TopicLogs.KeyOf(write));
+
+    /// <summary>The commit marker was on a lost disk, so a home has aborted the transaction. Compaction removes aborted records.</summary>
+    private bool IsCompactedAfterAbort(Write write) =>
+        write is { Transaction: not null, Topic.IsCompacted: true } && round.WasRemoved(write) && round.WasAbortedByHome(write);
 
     /// <summary>Apache Kafka gets no aborted records. So after a later move to it, only our brokers have them.</summary>
     private async Task<bool> IsAbortedInMirrorAsync(Write write)

@@ -116,6 +116,11 @@ internal sealed class Round(World world)
         && _failovers.Exists(one =>
             one.Topic == write.Topic && write.SentMs < one.BegunMs && one.RejoinedMs < write.Transaction!.EndSentMs);
 
+    /// <summary>Whether a home has warned that it aborts the transaction that begins with this record in its partition.</summary>
+    public bool WasAbortedByHome(Write write) => world.Story.Warnings.Skip(_earlierWarnings).Any(text =>
+        text.Contains($"{write.Topic.ClusterName}-{write.Partition}: the transaction of producer", StringComparison.Ordinal)
+        && text.Contains($"from offset {write.Offset} on was open at a failover or a restore", StringComparison.Ordinal));
+
     /// <summary>Whether a record was on a lost disk.</summary>
     public bool WasRemoved(Write write) => _removed.Contains(write.Id);
 

@@ -58,7 +58,13 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private long? _silentSinceMs;
     private Task<RegionReport>? _asking;
     private bool _hasMeasureFailed;
-    private bool _hasFailedAtOnce;
+
+    // How many requests for the report have begun and ended. They run one at a time.
+    private long _begun;
+    private long _ended;
+
+    // Whether the last request failed without waiting for a silent machine, so that a caller loses little time by asking again.
+    private bool _wasRefused;
 
     public RegionId Region => region;
 
@@ -472,15 +478,19 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     /// </summary>
     private async Task ThrowIfSilentAsync(CancellationToken cancel)
     {
-        lock (_gate)
+        var earlier = Interlocked.Read(ref _begun);
+        while (await ReportAsync(cancel).ConfigureAwait(false) is { SilentSinceMs: not null })
         {
-            // A region that was starting may answer now, and the caller loses no time by asking again.
-            _latestAt = _hasFailedAtOnce ? null : _latestAt;
-        }
+            lock (_gate)
+            {
+                // A region that was starting may be ready now, so a refusal counts only if its request began after this call.
+                if (_silentSinceMs is not null && (!_wasRefused || _ended > earlier))
+                {
+                    throw new IOException(_latest.Troubles[0]);
+                }
 
-        if (await ReportAsync(cancel).ConfigureAwait(false) is { SilentSinceMs: not null } silent)
-        {
-            throw new IOException(silent.Troubles[0]);
+                _latestAt = null;
+            }
         }
     }
 
@@ -500,7 +510,8 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private async Task<RegionReport> AskOnceAsync()
     {
         RegionReport? report = null;
-        var (trouble, start) = ("", clock.Monotonic);
+        var (trouble, hasAnswered) = ("", false);
+        var (number, start) = (Interlocked.Increment(ref _begun), clock.Monotonic);
         try
         {
             var askedMs = clock.WallMs;
@@ -516,6 +527,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             // Catch every exception: otherwise _asking would keep the failed task, and the region would never be asked again.
             trouble = e is RpcException rpc ? channel.Explain(rpc) : e.Message;
+            hasAnswered = e is RpcException { StatusCode: StatusCode.FailedPrecondition or StatusCode.NotFound };
         }
 
         lock (_gate)
@@ -524,7 +536,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             _latest = report ?? RegionReport.Unreachable(
                 $"unreachable since {DateTimeOffset.FromUnixTimeMilliseconds(_silentSinceMs!.Value):yyyy-MM-dd HH:mm:ss} UTC: {trouble}") with { SilentSinceMs = _silentSinceMs };
             _latestAt = clock.Monotonic;
-            _hasFailedAtOnce = report is null && clock.Monotonic - start < ReportAge;
+            (_ended, _wasRefused) = (number, report is null && (hasAnswered || clock.Monotonic - start < ReportAge));
             _asking = null;
             return _latest;
         }

@@ -129,20 +129,52 @@ public sealed class RemoteRegionTests : IDisposable
         Assert.Null((await region.ReportAsync(CancellationToken.None).AsTask().WaitAsync(Limit)).SilentSinceMs);
     }
 
+    /// <param name="answerMs">How long the region needs for an answer. A process that starts is slow.</param>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1000)]
+    public async Task A_request_succeeds_as_soon_as_the_region_has_started(int answerMs)
+    {
+        using var store = ControlStore.Open(_folder, Clock.System);
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow.AddMinutes(5));
+        var (cancel, clock) = (CancellationToken.None, new Clock(time));
+        FakeRegion? us = null;
+        FakeRegion? Answer()
+        {
+            time.Advance(TimeSpan.FromMilliseconds(answerMs));
+            return us;
+        }
+
+        var peers = new PeerOptions { Ledger = store, Region = Answer, Secret = default, Logger = NullLogger.Instance };
+        await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, Ports.Free()), peers, secure: null, cancel);
+        using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(server.Url), clock);
+        var failure = await Assert.ThrowsAsync<IOException>(() => region.ListTopicsAsync(cancel).WaitAsync(Limit));
+        Assert.StartsWith("unreachable since", failure.Message, StringComparison.Ordinal);
+
+        us = new("us");
+        await region.ListTopicsAsync(cancel).WaitAsync(Limit);
+        Assert.Null(region.Latest.SilentSinceMs);
+    }
+
     [Fact]
-    public async Task A_request_succeeds_as_soon_as_the_region_has_started()
+    public async Task A_refusal_that_is_still_on_its_way_does_not_fail_a_later_request()
     {
         using var store = ControlStore.Open(_folder, Clock.System);
         var (cancel, clock) = (CancellationToken.None, new Clock(new FakeTimeProvider(DateTimeOffset.UtcNow.AddMinutes(5))));
-        FakeRegion? us = null;
-        var peers = new PeerOptions { Ledger = store, Region = () => us, Secret = default, Logger = NullLogger.Instance };
+        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var arrives = new ManualResetEventSlim();
+        FakeRegion? Answer() => refused.TrySetResult() && arrives.Wait(Limit, cancel) ? null : new("us");
+
+        var peers = new PeerOptions { Ledger = store, Region = Answer, Secret = default, Logger = NullLogger.Instance };
         await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, Ports.Free()), peers, secure: null, cancel);
         using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(server.Url), clock);
-        var topic = new FederatedTopic(new("demo"), "orders", 1, new("us"), [], 1, ImmutableSortedDictionary<string, string>.Empty);
-        await Assert.ThrowsAsync<IOException>(() => region.TryTopicAsync(topic, cancel).WaitAsync(Limit));
+        var earlier = region.ReportAsync(cancel).AsTask();
+        await refused.Task.WaitAsync(Limit);
 
-        us = new("us");
-        await region.TryTopicAsync(topic, cancel).WaitAsync(Limit);
+        var later = region.ListTopicsAsync(cancel);
+        arrives.Set();
+        Assert.NotNull((await earlier.WaitAsync(Limit)).SilentSinceMs);
+        await later.WaitAsync(Limit);
         Assert.Null(region.Latest.SilentSinceMs);
     }
 

@@ -43,6 +43,7 @@ internal static class DigestCodec
             Batch = Write(batch), LeaderEpoch = batch.Origin.LeaderEpoch, ProducerId = batch.Origin.ProducerId,
             Sequence = batch.Origin.Sequence, IsInTransaction = probe.IsInTransaction,
             Record = probe.Record is { } record ? Write([record]) : ByteString.Empty,
+            IsCommit = probe.IsCommit == true, IsAbort = probe.IsCommit == false,
         },
     };
 
@@ -55,7 +56,10 @@ internal static class DigestCodec
         }
 
         var batch = Read(probe.Batch) with { Origin = (probe.LeaderEpoch, probe.ProducerId, probe.Sequence) };
-        return new(from, batch, probe.Record.IsEmpty ? null : ReadRecord(probe.Record.Span), probe.IsInTransaction);
+        return new(from, batch, probe.Record.IsEmpty ? null : ReadRecord(probe.Record.Span), probe.IsInTransaction)
+        {
+            IsCommit = probe.IsCommit || probe.IsAbort ? probe.IsCommit : null,
+        };
     }
 
     private static DigestedBatch Write(BatchDigest batch) => new()

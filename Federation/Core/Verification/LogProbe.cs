@@ -21,6 +21,9 @@ internal sealed record ProbeLog(RegionId Region, FederatedTopic Topic, int Parti
 /// <param name="IsInTransaction">Whether the record belongs to a transaction.</param>
 internal readonly record struct LogProbe(long From, BatchDigest? Batch, RecordDigest? Record = null, bool IsInTransaction = false)
 {
+    /// <summary>Whether <see cref="Batch"/> commits or aborts. Null if it is no marker, or if the region has an older version.</summary>
+    public bool? IsCommit { get; init; }
+
     /// <summary>Throws <see cref="InvalidDataException"/> if the record is asked for, and its batch cannot be read.</summary>
     /// <param name="batches">What a read at <paramref name="offset"/> has returned.</param>
     public static LogProbe Of(ReadOnlySpan<byte> batches, long offset, bool withRecord)
@@ -32,7 +35,10 @@ internal readonly record struct LogProbe(long From, BatchDigest? Batch, RecordDi
         }
 
         var origin = (walk.Header.PartitionLeaderEpoch, walk.Header.ProducerId, walk.Header.BaseSequence);
-        var probe = new LogProbe(offset, BatchDigest.Of(walk.Header) with { Origin = origin });
+        var probe = new LogProbe(offset, BatchDigest.Of(walk.Header) with { Origin = origin })
+        {
+            IsCommit = TransactionMarker.TryRead(walk.Current, out var marker) ? marker.IsCommit : null,
+        };
         for (var goesOn = withRecord; goesOn && walk.Header.BaseOffset <= offset; goesOn = walk.MoveNext())
         {
             if (walk.Header.NextOffset > offset && !walk.Header.IsControl)
@@ -46,13 +52,19 @@ internal readonly record struct LogProbe(long From, BatchDigest? Batch, RecordDi
 
     /// <summary>
     /// Whether both logs have the same record. Null if the offset does not show whether the logs are equal: neither has a record there, or
-    /// compaction or an aborted transaction can explain why only one has.
+    /// compaction or an aborted transaction can explain why only one has. False if one log commits there and the other aborts.
     /// </summary>
     public bool? HasRecordOf(LogProbe other, bool isCompacted)
     {
         if (Record is not null && other.Record is not null)
         {
             return Record == other.Record;
+        }
+
+        // The records before the markers may be equal, but consumers get them from only one of the logs.
+        if (HasOwnMarker() && other.HasOwnMarker() && (IsCommit, other.IsCommit) is (true, false) or (false, true))
+        {
+            return false;
         }
 
         var (only, without) = Record is null ? (other, this) : (this, other);

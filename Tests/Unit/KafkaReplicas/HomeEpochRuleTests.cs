@@ -28,4 +28,14 @@ public sealed class HomeEpochRuleTests
         var onKafka = _topic.WithKafkaReplica(new("eu"), new(new("eu"), Guid.NewGuid(), IsFilling: false));
         Assert.Equal(First + 1, HomeEpochRule.Of(onKafka, 0).InMirror(offset: 9, epoch: 1));
     }
+
+    [Theory]
+    [InlineData(2, First + 1)]
+    [InlineData(20, (19 << 16) + 1)]
+    public void After_a_restore_of_the_ledger_a_new_fencing_epoch_lifts_the_epochs_above_those_of_forgotten_homes(long now, int expected)
+    {
+        var onKafka = _topic.WithKafkaReplica(new("eu"), new(new("eu"), Guid.NewGuid(), IsFilling: false));
+        var restored = onKafka with { ReservedEpoch = 19, FencingEpoch = now };
+        Assert.Equal(expected, HomeEpochRule.Of(restored, 0).InMirror(offset: 10, epoch: 1));
+    }
 }

@@ -35,17 +35,29 @@ internal static class DigestCodec
             : null,
     };
 
-    public static ForkBytes Write(LogProbe probe) => new()
+    public static ForkBytes Write(LogProbe probe)
     {
-        From = probe.From,
-        Probe = probe.Batch is not { } batch ? null : new()
+        if (probe.Batch is not { } batch)
         {
-            Batch = Write(batch), LeaderEpoch = batch.Origin.LeaderEpoch, ProducerId = batch.Origin.ProducerId,
-            Sequence = batch.Origin.Sequence, IsInTransaction = probe.IsInTransaction,
+            return new() { From = probe.From };
+        }
+
+        var probed = new ProbedBatch
+        {
+            Batch = Write(batch),
+            LeaderEpoch = batch.Origin.LeaderEpoch,
+            ProducerId = batch.Origin.ProducerId,
+            Sequence = batch.Origin.Sequence,
+            IsInTransaction = probe.IsInTransaction,
             Record = probe.Record is { } record ? Write([record]) : ByteString.Empty,
-            IsCommit = probe.IsCommit == true, IsAbort = probe.IsCommit == false,
-        },
-    };
+        };
+        if (probe.IsCommit is { } isCommit)
+        {
+            probed.IsCommit = isCommit;
+        }
+
+        return new() { From = probe.From, Probe = probed };
+    }
 
     /// <summary>Throws <see cref="IOException"/> if the message is incomplete.</summary>
     public static LogProbe Read(ProbedBatch probe, long from)
@@ -58,7 +70,7 @@ internal static class DigestCodec
         var batch = Read(probe.Batch) with { Origin = (probe.LeaderEpoch, probe.ProducerId, probe.Sequence) };
         return new(from, batch, probe.Record.IsEmpty ? null : ReadRecord(probe.Record.Span), probe.IsInTransaction)
         {
-            IsCommit = probe.IsCommit || probe.IsAbort ? probe.IsCommit : null,
+            IsCommit = probe.HasIsCommit ? probe.IsCommit : null,
         };
     }
 

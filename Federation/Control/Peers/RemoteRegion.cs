@@ -59,8 +59,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private Task<RegionReport>? _asking;
     private bool _hasMeasureFailed;
 
-    // How many requests for the report have begun and ended. They run one at a time.
-    private long _begun;
+    // How many requests for the report have ended. They run one at a time.
     private long _ended;
 
     // Whether the last request failed without waiting for a silent machine, so that a caller loses little time by asking again.
@@ -478,7 +477,12 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     /// </summary>
     private async Task ThrowIfSilentAsync(CancellationToken cancel)
     {
-        var earlier = Interlocked.Read(ref _begun);
+        long earlier;
+        lock (_gate)
+        {
+            earlier = _asking is null ? _ended : _ended + 1;
+        }
+
         while (await ReportAsync(cancel).ConfigureAwait(false) is { SilentSinceMs: not null })
         {
             lock (_gate)
@@ -510,8 +514,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private async Task<RegionReport> AskOnceAsync()
     {
         RegionReport? report = null;
-        var (trouble, hasAnswered) = ("", false);
-        var (number, start) = (Interlocked.Increment(ref _begun), clock.Monotonic);
+        var (trouble, hasAnswered, start) = ("", false, clock.Monotonic);
         try
         {
             var askedMs = clock.WallMs;
@@ -536,7 +539,8 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             _latest = report ?? RegionReport.Unreachable(
                 $"unreachable since {DateTimeOffset.FromUnixTimeMilliseconds(_silentSinceMs!.Value):yyyy-MM-dd HH:mm:ss} UTC: {trouble}") with { SilentSinceMs = _silentSinceMs };
             _latestAt = clock.Monotonic;
-            (_ended, _wasRefused) = (number, report is null && (hasAnswered || clock.Monotonic - start < ReportAge));
+            _wasRefused = report is null && (hasAnswered || clock.Monotonic - start < ReportAge);
+            _ended++;
             _asking = null;
             return _latest;
         }

@@ -6,22 +6,23 @@ namespace Tests.Simulation.Federated;
 /// Limits a run to some features, faults and commands, so that a rare meeting of them is likely. Each round tries to have each of these
 /// faults once. The seed draws all else. Immutable.
 /// </summary>
-internal sealed class Focus
+/// <param name="names">Separated by spaces; null for no limit.</param>
+internal sealed class Focus(string? names)
 {
     /// <summary>With this name, the links lag in each round.</summary>
     public const string SlowLinks = "SlowLinks";
 
     private const string ThreeRegions = "ThreeRegions";
 
-    private readonly string[] _names;
+    private readonly string[] _names = names?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
-    /// <param name="names">Separated by spaces; null for no limit.</param>
-    public Focus(string? names)
-    {
-        _names = names?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
-        string[] others = [SlowLinks, ThreeRegions, nameof(Network.SlowCopies)];
-        Assert.Empty(_names.Except([.. others, .. Enum.GetNames<Feature>(), .. Enum.GetNames<Fault>(), .. Enum.GetNames<Command>()]));
-    }
+    public static IReadOnlyList<string> KnownNames =>
+    [
+        SlowLinks, ThreeRegions, nameof(Network.SlowCopies), .. Enum.GetNames<Feature>(), .. Enum.GetNames<Fault>(),
+        .. Enum.GetNames<Command>(),
+    ];
+
+    public bool IsValid => !_names.Except(KnownNames).Any();
 
     public bool IsSet => _names.Length > 0;
 

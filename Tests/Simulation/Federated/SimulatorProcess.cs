@@ -27,6 +27,7 @@ public sealed class SimulatorProcess : IDisposable
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the hooks are written for the runtime on Linux");
         Assert.True(order.Bug is null || BugHooks.Names.Contains(order.Bug), $"the bugs are {string.Join(", ", BugHooks.Names)}");
+        Assert.True(new Focus(order.Focus).IsValid, $"the names for a focus are {string.Join(", ", Focus.KnownNames)}");
         _process?.Refresh();
         if (_process is null || _process.HasExited || _process.WorkingSet64 > MaxMemoryBytes || (order.Bug is not null && !_plantsBugs))
         {

@@ -60,7 +60,10 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
     public bool Correct(EpochEndOffset answer, int asked)
     {
         var decided = FromLedger(answer.Partition, asked, answer.LeaderEpoch) ?? (MayBeAhead(asked) ? NotTruncated : null);
-        long?[] ends = [decided, Replaced?.EndOf(answer.Partition, asked)];
+        var replaced = Replaced?.EndOf(answer.Partition, asked);
+
+        // A reader that has moved to our brokers has to learn of their truncations too.
+        long?[] ends = [decided, replaced == NotTruncated && answer.EndOffset >= 0 && !topic.IsOnKafka(region) ? null : replaced];
         if (ends.Min() is { } end)
         {
             (answer.LeaderEpoch, answer.EndOffset) = (Math.Max(0, answer.LeaderEpoch), end);

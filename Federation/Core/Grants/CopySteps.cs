@@ -195,7 +195,7 @@ internal sealed class CopySteps(RegionMachine machine, SharedCopy copy)
             yield return Note(_copy, offsets: some);
         }
 
-        yield return Note(ReplacedCopy.Begin(_copy, Topic, machine.Region, ranges, machine.WallMs));
+        yield return Note(ReplacedCopy.Begin(machine.Image, _copy, Topic, machine.Region, ranges, machine.WallMs));
     }
 
     /// <summary>Always fails, because the step has to begin again in the new epoch.</summary>

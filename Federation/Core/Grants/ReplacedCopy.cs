@@ -24,19 +24,46 @@ internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
 
     public static ReplacedCopy? Of(SharedCopy? copy) => copy?.Cut is { } cut ? new(cut, copy.CutUntilMs ?? long.MaxValue) : null;
 
+    /// <summary>The last replacement of a copy from which a reader has read in a region; null if there was none.</summary>
+    public static ReplacedCopy? Of(FederationImage image, TopicGrant grant, RegionId region) => Of(LastCopyOf(image, grant, region));
+
     /// <summary>The copy when its replacement begins. Consumers may not have noticed an earlier one yet.</summary>
-    public static SharedCopy Begin(SharedCopy copy, FederatedTopic topic, RegionId region, List<OffsetRange> removed, long nowMs)
+    public static SharedCopy Begin(
+        FederationImage image, SharedCopy copy, FederatedTopic topic, RegionId region, List<OffsetRange> removed, long nowMs)
     {
-        var earlier = Of(copy) is { } known && nowMs < known.UntilMs ? known : null;
+        var earlier = ReadersOf(image, copy, region).Select(grant => Of(image, grant, region)).Append(Of(copy))
+            .OfType<ReplacedCopy>().Where(known => nowMs < known.UntilMs).ToList();
         var offsets = Enumerable.Range(0, removed.Select(static range => range.Partition + 1).Append(topic.Partitions).Max())
             .Select(partition => removed.Where(range => range.Partition == partition).Select(static range => range.From)
-                .Append(earlier?.EndOf(partition) ?? EpochEnds.NotTruncated).Min());
+                .Concat(earlier.Select(known => known.EndOf(partition))).Append(EpochEnds.NotTruncated).Min());
         return copy with { State = SharedCopyState.Deleting, Cut = new(region, topic.FencingEpoch, [.. offsets]), CutUntilMs = null };
     }
 
     /// <summary>The copy when readers may use it.</summary>
     public static SharedCopy Open(SharedCopy copy, long nowMs) =>
         copy with { State = SharedCopyState.Ready, CutUntilMs = copy.Cut is null ? null : copy.CutUntilMs ?? (nowMs + NoticeMs) };
+
+    /// <summary>When an owner or a reader gets another cluster, keeps the replaced copies that readers lose in their grants.</summary>
+    /// <param name="nowMs">Null if the record has no time. A replacement that has not ended is then forgotten.</param>
+    public static FederationImage Keep(FederationImage before, FederationImage after, RegionId region, string tenant, long? nowMs)
+    {
+        foreach (var grant in after.AllGrants().Where(one => one.Alias is not null && (one.Owner == tenant || one.Reader == tenant)))
+        {
+            var copy = LastCopyOf(before, grant, region);
+            if (copy?.Cut is not null && (grant.Reader == tenant || after.CopyOn(copy.Cluster, copy.Topic) is null)
+                && (copy.CutUntilMs ?? (nowMs + NoticeMs)) is { } untilMs)
+            {
+                after = WithFormerCopy(after, grant, region, copy with { Offsets = [], CutUntilMs = untilMs });
+            }
+        }
+
+        return after;
+    }
+
+    /// <summary>The image when the replacement of a copy has begun. Its cut includes those of its readers' former copies.</summary>
+    public static FederationImage ForgetFormerCopies(FederationImage image, SharedCopy copy, RegionId region) =>
+        ReadersOf(image, copy, region).Where(static grant => grant.FormerCopies is not null)
+            .Aggregate(image, (next, grant) => WithFormerCopy(next, grant, region, copy: null));
 
     /// <summary>Makes the broker refuse old leader epochs. None is too low for a new log, so it gets one that is too high.</summary>
     public static void Fence(FetchRequest.FetchTopic topic, int epochShift)
@@ -59,8 +86,7 @@ internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
 
     /// <summary>The records that raise the leader epochs of a copy's readers.</summary>
     public IEnumerable<FederationRecord> RaiseEpochs(FederationImage image, SharedCopy copy) =>
-        from grant in image.GrantsOf(copy.Topic)
-        where grant.Alias is not null && image.PlacementOf(Cut.Region, grant.Reader) == copy.Cluster
+        from grant in ReadersOf(image, copy, Cut.Region)
         let routing = ClientRouting.Of(image, grant.Reader)
         let shift = Math.Max(Epoch, routing.ShiftOf(Cut.Region.Name) + TenantUnit.SpareEpochs)
         select new FederationRecord.ClientsRouted(grant.Reader, routing.Raise([new(Cut.Region.Name, shift)]));
@@ -71,6 +97,19 @@ internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
     /// <summary>Where a consumer's last leader epoch ends; null if that is a later one than <see cref="Epoch"/>.</summary>
     public long? EndOf(int partition, int asked) =>
         asked < HomeEpochs.FirstLeaderEpochOf(Cut.FencingEpoch) ? EndOf(partition) : asked <= Epoch ? EpochEnds.NotTruncated : null;
+
+    private static IEnumerable<TopicGrant> ReadersOf(FederationImage image, SharedCopy copy, RegionId region) =>
+        image.GrantsOf(copy.Topic).Where(grant => grant.Alias is not null && image.PlacementOf(region, grant.Reader) == copy.Cluster);
+
+    private static SharedCopy? LastCopyOf(FederationImage image, TopicGrant grant, RegionId region) =>
+        grant.FormerCopies?.FirstOrDefault(former => former.Cut?.Region == region)
+        ?? image.CopyOn(image.PlacementOf(region, grant.Reader), grant.ClusterName);
+
+    private static FederationImage WithFormerCopy(FederationImage image, TopicGrant grant, RegionId region, SharedCopy? copy)
+    {
+        var copies = (grant.FormerCopies ?? []).Where(former => former.Cut?.Region != region).Append(copy).OfType<SharedCopy>().ToList();
+        return GrantRules.Apply(image, new(grant with { FormerCopies = copies.Count == 0 ? null : copies }));
+    }
 
     private long EndOf(int partition) => (uint)partition < Cut.Offsets.Length ? Cut.Offsets[partition] : EpochEnds.NotTruncated;
 }

@@ -22,7 +22,7 @@ internal sealed record AttachedTopic(string Alias, string ClusterName, Guid Clus
     /// <summary>The cluster's replica is not ready. Members keep their partitions, and clients retry their requests.</summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>The last replacement of the cluster's copy; null if there was none.</summary>
+    /// <summary>The last replacement of a copy from which the reader has read; null if there was none.</summary>
     public ReplacedCopy? Replaced { get; init; }
 }
 
@@ -74,7 +74,7 @@ internal sealed class AttachedTopics
             topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null)
             {
                 IsPaused = isPaused,
-                Replaced = ReplacedCopy.Of(image.CopyOn(cluster, grant.ClusterName)),
+                Replaced = ReplacedCopy.Of(image, grant, region),
             });
         }
 

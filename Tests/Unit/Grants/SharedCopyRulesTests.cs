@@ -8,6 +8,7 @@ using Federation.Core.RegionControl;
 using Federation.Core.Tenancy;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
+using Protocol.Wire.Messages;
 using Tests.Unit.Homes;
 using Tests.Unit.KafkaReplicas;
 using static Federation.Core.Homes.FederationCommand;
@@ -36,6 +37,8 @@ public sealed class SharedCopyRulesTests
     private FederatedTopic Orders => _image.Topics["shop.orders"];
 
     private SharedCopy Copy => Assert.Single(_image.SharedCopies.Values);
+
+    private ReplacedCopy? Shown => AttachedTopics.Of(_image, "bank", Eu).ByAlias("input")!.Replaced;
 
     [Fact]
     public void The_fork_of_a_copy_is_not_reported_on_the_cluster_from_which_it_has_moved()
@@ -77,14 +80,6 @@ public sealed class SharedCopyRulesTests
     [Fact]
     public void Only_consumers_of_a_replaced_copy_go_back_to_its_first_removed_record()
     {
-        ReplacedCopy Replace(long from, long nowMs)
-        {
-            _image = _image.WithTopic(Orders with { FencingEpoch = Orders.FencingEpoch + 1 });
-            Accept(Note(ReplacedCopy.Begin(Copy, Orders, Eu, [new(0, from, 100)], nowMs)));
-            Accept(Note(ReplacedCopy.Open(Copy, nowMs)));
-            return AttachedTopics.Of(_image, "bank", Eu).ByAlias("input")!.Replaced!;
-        }
-
         var first = Replace(from: 7, nowMs: 0);
         var shift = (int)ClientRouting.Of(_image, "bank").ShiftOf("eu");
         Assert.Equal((true, false, false), (first.IsShown(shift, 0), first.IsShown(shift, first.UntilMs), first.IsShown(0, 0)));
@@ -95,6 +90,53 @@ public sealed class SharedCopyRulesTests
         Assert.Equal(7, second.EndOf(0, asked: 0));
         Assert.True(ClientRouting.Of(_image, "bank").ShiftOf("eu") > shift);
         Assert.Equal(30, Replace(from: 30, second.UntilMs).EndOf(0, second.Epoch));
+    }
+
+    [Theory]
+    [InlineData("shop", "kafka")]
+    [InlineData("bank", "eu")]
+    public void Consumers_learn_of_a_replaced_copy_also_after_the_owner_or_the_reader_has_moved(string tenant, string cluster)
+    {
+        var replaced = Replace(from: 7, nowMs: 0);
+        Accept(tenant == "shop" ? new TakeOverCopy(tenant, cluster, ClusterKind.ApacheKafka) : new PlaceTenant(tenant, cluster));
+        Assert.Null(_image.CopyOn(cluster, "shop.orders"));
+        Assert.Equal(replaced, Shown);
+    }
+
+    [Fact]
+    public void The_next_replacement_includes_that_of_a_former_copy()
+    {
+        Replace(from: 7, nowMs: 0);
+        Accept(new TakeOverCopy("shop", "kafka", ClusterKind.ApacheKafka), new PlaceTenant("shop", "eu"));
+        var next = Replace(from: 20, nowMs: 1);
+        Assert.Equal((7, Orders.FencingEpoch), (next.EndOf(0, asked: 0), next.Cut.FencingEpoch));
+    }
+
+    [Fact]
+    public void A_replacement_that_a_move_interrupts_is_not_shown_for_ever()
+    {
+        Accept(Note(ReplacedCopy.Begin(_image, Copy, Orders, Eu, [new(0, 7, 100)], nowMs: 0)));
+        var before = _image;
+        Accept(new PlaceTenant("bank", "eu"));
+        Assert.Null(Shown);
+
+        _image = ReplacedCopy.Keep(before, _image, Eu, "bank", nowMs: 5);
+        Assert.Equal((7, 600_005), (Shown!.EndOf(0, asked: 0), Shown.UntilMs));
+    }
+
+    [Fact]
+    public void A_former_copy_hides_no_later_truncation_on_our_brokers()
+    {
+        var replaced = Replace(from: 7, nowMs: 0);
+        Accept(new PlaceTenant("bank", "eu"));
+        long EndOf(int asked, long found)
+        {
+            var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { EndOffset = found };
+            new EpochEnds(ClientRouting.Of(_image, "bank"), Orders, Eu) { Replaced = Shown }.Correct(answer, asked);
+            return answer.EndOffset;
+        }
+
+        Assert.Equal((7, 20, EpochEnds.NotTruncated), (EndOf(0, 20), EndOf(replaced.Epoch, 20), EndOf(replaced.Epoch, -1)));
     }
 
     [Fact]
@@ -201,6 +243,14 @@ public sealed class SharedCopyRulesTests
     }
 
     private static NoteSharedCopy Note(SharedCopy copy) => new("shop", Eu, copy, IsDeleted: false);
+
+    private ReplacedCopy Replace(long from, long nowMs)
+    {
+        _image = _image.WithTopic(Orders with { FencingEpoch = Orders.FencingEpoch + 1 });
+        Accept(Note(ReplacedCopy.Begin(_image, Copy, Orders, Eu, [new(0, from, 100)], nowMs)));
+        Accept(Note(ReplacedCopy.Open(Copy, nowMs)));
+        return Shown!;
+    }
 
     private void Accept(params FederationCommand[] commands)
     {

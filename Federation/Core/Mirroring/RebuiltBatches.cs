@@ -31,13 +31,8 @@ public static class RebuiltBatches
     }
 
     /// <summary>What to add to the leader epochs of a topic's home. Kafka counts them from 0 in each cluster.</summary>
-    public static int FirstEpochOf(FederatedTopic topic)
-    {
-        // A mirror may have had records from homes that a restored ledger has forgotten. It removes them only in a new fencing epoch.
-        // Consumers notice that only if the records that replace them have higher epochs.
-        var skipped = topic.FencingEpoch > topic.ReservedEpoch ? topic.ReservedEpoch : 0;
-        return topic.IsOnKafka(topic.Home) ? HomeEpochs.FirstLeaderEpochOf(Math.Max(topic.HomeSince, skipped)) : 0;
-    }
+    public static int FirstEpochOf(FederatedTopic topic) =>
+        topic.IsOnKafka(topic.Home) ? HomeEpochs.FirstLeaderEpochOf(topic.HomeSince) : 0;
 
     /// <summary>
     /// A mirror's transaction never ends if it is open before this offset; 0 if that is not known yet. A home on Apache Kafka has no

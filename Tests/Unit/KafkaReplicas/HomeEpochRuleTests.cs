@@ -29,13 +29,19 @@ public sealed class HomeEpochRuleTests
         Assert.Equal(First + 1, HomeEpochRule.Of(onKafka, 0).InMirror(offset: 9, epoch: 1));
     }
 
+    /// <summary>The mirror had a client's records from Apache Kafka, or those of a home that a restored ledger has forgotten.</summary>
     [Theory]
-    [InlineData(2, First + 1)]
-    [InlineData(20, (19 << 16) + 1)]
-    public void After_a_restore_of_the_ledger_a_new_fencing_epoch_lifts_the_epochs_above_those_of_forgotten_homes(long now, int expected)
+    [InlineData(true, 0, 20 << 16)]
+    [InlineData(false, 0, 20 << 16)]
+    [InlineData(true, 1, First + 1)]
+    [InlineData(false, 1, 1)]
+    public void Records_that_replace_removed_ones_get_a_higher_epoch_also_without_a_new_home(bool isOnKafka, int cutPartition, int expected)
     {
-        var onKafka = _topic.WithKafkaReplica(new("eu"), new(new("eu"), Guid.NewGuid(), IsFilling: false));
-        var restored = onKafka with { ReservedEpoch = 19, FencingEpoch = now };
-        Assert.Equal(expected, HomeEpochRule.Of(restored, 0).InMirror(offset: 10, epoch: 1));
+        var topic = _topic.WithKafkaReplica(new("eu"), isOnKafka ? new(new("eu"), Guid.NewGuid(), IsFilling: false) : null) with
+        {
+            FencingEpoch = 21,
+            Forks = [new(new("us"), 20, "fork", [new(cutPartition, 5, 9)]), new(new("ap"), 21, "empty", [])],
+        };
+        Assert.Equal(expected, HomeEpochRule.Of(topic, 0).InMirror(offset: 5, epoch: 1));
     }
 }

@@ -57,9 +57,17 @@ internal sealed class EpochEnds(ClientRouting routing, FederatedTopic topic, Reg
 
     /// <summary>Corrects a successful answer of the region's cluster. Returns whether the ledger has decided the end.</summary>
     /// <param name="asked">The epoch that the consumer has named.</param>
-    public bool Correct(EpochEndOffset answer, int asked)
+    /// <param name="leaderEpoch">The leader's epoch that the cluster has accepted from the consumer; -1 if it has named none.</param>
+    public bool Correct(EpochEndOffset answer, int asked, int leaderEpoch = -1)
     {
         var decided = FromLedger(answer.Partition, asked, answer.LeaderEpoch) ?? (MayBeAhead(asked) ? NotTruncated : null);
+        if (decided is not null && leaderEpoch >= HomeEpochs.FirstLeaderEpochOf(topic.FencingEpoch + 1))
+        {
+            // The gateway's ledger is older than the cluster, so it may lack a failover.
+            answer.ErrorCode = (short)ErrorCode.OffsetNotAvailable;
+            return false;
+        }
+
         var replaced = Replaced?.EndOf(answer.Partition, asked);
 
         // A reader that has moved to our brokers has to learn of their truncations too.

@@ -48,14 +48,15 @@ internal sealed class OffsetForLeaderEpochApi
     protected override void Clean(GatewayRequest r, OffsetForLeaderEpochResponse response)
     {
         var asked = ((OffsetForLeaderEpochRequest)r.Message!).Topics
-            .SelectMany(static topic => topic.Partitions, static (topic, p) => (Key: (topic.Topic, p.Partition), p.LeaderEpoch))
-            .ToLookup(static one => one.Key, static one => one.LeaderEpoch);
+            .SelectMany(static topic => topic.Partitions, static (topic, p) => (Key: (topic.Topic, p.Partition), Asked: p))
+            .ToLookup(static one => one.Key, static one => (one.Asked.LeaderEpoch, one.Asked.CurrentLeaderEpoch));
         foreach (var topic in response.Topics)
         {
             var ends = EndsOf(r, topic.Topic);
             foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
-                if (ends?.Correct(partition, asked[(topic.Topic, partition.Partition)].FirstOrDefault(-1)) != true)
+                var (epoch, leaderEpoch) = asked[(topic.Topic, partition.Partition)].FirstOrDefault((-1, -1));
+                if (ends?.Correct(partition, epoch, leaderEpoch) != true)
                 {
                     MovedEpochs.KeepPosition(r.Arrival, partition);
                 }

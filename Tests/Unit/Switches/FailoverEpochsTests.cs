@@ -3,6 +3,7 @@ using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Kernel.Machines;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Unit.Homes;
@@ -145,6 +146,19 @@ public sealed class FailoverEpochsTests
         var topic = Orders with { Home = Eu, LastFailover = 2, KafkaReplicas = [], IsRebuilt = false };
         new EpochEnds(ClientRouting.None, topic, Us) { IsLeaving = isLeaving }.Correct(answer, asked);
         Assert.Equal(end, answer.EndOffset);
+    }
+
+    /// <summary>The gateway has restarted with its ledger from just after a planned switch.</summary>
+    [Theory]
+    [InlineData(0, ErrorCode.None, EpochEnds.NotTruncated)]
+    [InlineData(1, ErrorCode.OffsetNotAvailable, 11)]
+    public void A_ledger_that_is_older_than_the_cluster_hides_no_truncation(int missedEpochs, ErrorCode error, long end)
+    {
+        var routing = ClientRouting.None with { IsRecent = true, Shifts = [new("us", _shift)] };
+        var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { EndOffset = 11 };
+        var leaderEpoch = HomeEpochs.FirstLeaderEpochOf(Orders.FencingEpoch + missedEpochs);
+        new EpochEnds(routing, Orders with { LastFailover = 0 }, Us).Correct(answer, asked: 0, leaderEpoch);
+        Assert.Equal((error, end), ((ErrorCode)answer.ErrorCode, answer.EndOffset));
     }
 
     [Fact]

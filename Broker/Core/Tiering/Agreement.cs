@@ -35,7 +35,11 @@ public readonly record struct Agreement(AgreementKind Kind, long VerifiedEnd, lo
         var floor = Math.Max(log.Start, log.LocalStart);
         var beyond = manifest.IndexOf(log.End);
         var first = beyond;
-        while (first > 0 && manifest.Segments[first - 1] is var before && before.EndOffset > floor && !EndsAlike(manifest, before, log))
+
+        // A mirror that is filled again from Apache Kafka may give older records other epochs, although it ends alike.
+        var other = FirstOtherEpoch(manifest, log, Math.Max(floor, manifest.StartOffset), Math.Min(manifest.EndOffset, log.End));
+        while (first > 0 && manifest.Segments[first - 1] is var before && before.EndOffset > floor
+            && (before.EndOffset > other || !EndsAlike(manifest, before, log)))
         {
             first--;
         }
@@ -46,8 +50,7 @@ public readonly record struct Agreement(AgreementKind Kind, long VerifiedEnd, lo
         }
 
         var (from, to) = (Math.Max(manifest.Segments[first].BaseOffset, floor), Math.Min(manifest.Segments[first].EndOffset, log.End));
-        var fork = manifest.Epochs.Concat(log.Epochs).Select(static entry => entry.StartOffset).Append(from)
-            .Where(offset => offset >= from && offset < to && manifest.EpochAt(offset) != log.EpochAt(offset)).Cast<long?>().Min();
+        var fork = FirstOtherEpoch(manifest, log, from, to);
         return fork is null && first == beyond ? new(AgreementKind.Ahead, from, Math.Max(from, to)) : new(AgreementKind.Differs, from, fork ?? from);
     }
 
@@ -60,6 +63,10 @@ public readonly record struct Agreement(AgreementKind Kind, long VerifiedEnd, lo
         var mayLackIt = !(log.Kept?.EndOffset >= log.LocalStart) && epoch > own && (log.End == log.LocalStart || epoch <= log.EpochAt(log.LocalStart));
         return manifest.EndOffset >= log.LocalStart && (epoch == own || mayLackIt);
     }
+
+    private static long? FirstOtherEpoch(RemoteManifest manifest, ReplicaView log, long from, long to) =>
+        manifest.Epochs.Concat(log.Epochs).Select(static entry => entry.StartOffset).Append(from)
+            .Where(offset => offset >= from && offset < to && manifest.EpochAt(offset) != log.EpochAt(offset)).Cast<long?>().Min();
 
     private static bool EndsAlike(RemoteManifest manifest, RemoteSegment segment, ReplicaView log) =>
         manifest.EpochAt(segment.EndOffset - 1) == log.EpochAt(segment.EndOffset - 1)

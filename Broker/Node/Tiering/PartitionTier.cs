@@ -69,9 +69,13 @@ internal sealed class PartitionTier
     /// Whether this replica leads at the home, and the store may have records after its end, because the disk has come back empty or old. New records would take their
     /// offsets. A partition in its first leader epoch has never had another disk.
     /// </summary>
-    public bool IsEndUnknown => _status.Opening is var opening and not TierOpening.Settled && Partition is { IsLeader: true, AssignedEpoch: > 0 }
-        && (Partition.Topic.Mirror is null || opening == TierOpening.Adopting) && Partition.OpenOrNull() is { } log && Partition.Log.EndOffset == Partition.Log.OpenedEnd
-        && (opening == TierOpening.Adopting || !log.HasFolder || HeldFor() < LongestHold);
+    /// <remarks>While the log continues after the store's records, other threads see its new opened end before its new end.</remarks>
+    public bool IsEndUnknown => _status.Opening is var opening and not TierOpening.Settled
+        && Partition is { IsLeader: true, AssignedEpoch: > 0 }
+        && (Partition.Topic.Mirror is null || opening == TierOpening.Adopting) && Partition.OpenOrNull() is { } log
+        && (opening == TierOpening.Adopting
+            ? Partition.Log.EndOffset <= Partition.Log.OpenedEnd
+            : Partition.Log.EndOffset == Partition.Log.OpenedEnd && (!log.HasFolder || HeldFor() < LongestHold));
 
     public void Wake() => _woken.TrySetResult();
 

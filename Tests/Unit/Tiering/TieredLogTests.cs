@@ -65,6 +65,38 @@ public class TieredLogTests
     }
 
     [Fact]
+    public async Task The_end_of_an_old_disk_stays_unknown_while_the_log_continues_after_the_bucket()
+    {
+        await using var node = await TieredNode.StartAsync(configs: ("local.retention.bytes", "-2"));
+        await node.ProduceAsync(1);
+        var folder = node.Partition.Log.Current!.Folder;
+        var oldDisk = new Dictionary<string, byte[]>();
+        await node.Broker.RestartAsync(() => oldDisk = Directory.GetFiles(folder).ToDictionary(static file => file, File.ReadAllBytes));
+        await node.ProduceAsync(4);
+        await Wait.UntilAsync(async () => await node.ListOffsetAsync(-5) == 3);
+        node.IsDown = true;
+        await node.Broker.RestartAsync(() =>
+        {
+            Array.ForEach(Directory.GetFiles(folder), File.Delete);
+            oldDisk.ToList().ForEach(static file => File.WriteAllBytes(file.Key, file.Value));
+        });
+
+        // The log reads the clock half way through the change, which shows what a thread without the lock would see there.
+        var (partition, seen) = (node.Partition, new HashSet<bool>());
+        node.OnClockRead = () =>
+        {
+            if (partition.Log is { Gate.IsHeldByCurrentThread: true, OpenedEnd: 4, EndOffset: 1 })
+            {
+                seen.Add(partition.History.IsEndUnknown);
+            }
+        };
+        node.IsDown = false;
+
+        await Wait.UntilAsync(() => partition.LogEndOffset == 4, "the log does not go on");
+        Assert.Equal([true], seen);
+    }
+
+    [Fact]
     public async Task A_transaction_whose_end_was_lost_with_the_disk_does_not_block_consumers()
     {
         await using var node = await TieredNode.StartAsync();

@@ -36,6 +36,9 @@ internal sealed class TieredNode : IObjectStore, IAsyncDisposable
     /// <summary>Reads of records wait for it.</summary>
     public Task ReadGate { get; set; } = Task.CompletedTask;
 
+    /// <summary>Runs whenever the broker reads the wall clock, in the thread that does it.</summary>
+    public Action? OnClockRead { get; set; }
+
     /// <summary>The keys that were read.</summary>
     public ConcurrentQueue<string> Reads { get; } = new();
 
@@ -57,6 +60,7 @@ internal sealed class TieredNode : IObjectStore, IAsyncDisposable
         {
             Tiering = new(node) { CacheBytes = CacheBytes, PageSegments = pageSegments },
             HoldsWrites = _ => node.HoldsWrites,
+            Clock = new(new WatchedTime(node)),
             Properties = new Dictionary<string, string> { ["remote.log.manager.task.interval.ms"] = "50" },
         });
         var all = new Dictionary<string, string?> { ["remote.storage.enable"] = "true", ["segment.bytes"] = "1048576", ["local.retention.bytes"] = "0" };
@@ -170,4 +174,13 @@ internal sealed class TieredNode : IObjectStore, IAsyncDisposable
     }
 
     private FolderStore Up() => IsDown ? throw new IOException("the store is down") : _store;
+
+    private sealed class WatchedTime(TieredNode node) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow()
+        {
+            node.OnClockRead?.Invoke();
+            return base.GetUtcNow();
+        }
+    }
 }

@@ -94,7 +94,9 @@ internal static class RestoreCommand
         }
         else if (Array.Exists(report.Topics, static topic => topic.State == "restored"))
         {
-            yield return "records that were not uploaded are lost, and new records get their offsets. The bucket has no offsets of consumer groups: set them with `fed group reset`";
+            yield return "records that were not uploaded are lost, and new records get their offsets. The bucket has no offsets of "
+                + "consumer groups: set them with `fed group reset`. But a topic with a mirror gets its records and offsets back from "
+                + "there, and `fed moves` shows what it still lacks";
         }
         else if (report.Topics.Length == 0 || (!isList && Array.TrueForAll(report.Topics, static topic => topic.State == "present")))
         {

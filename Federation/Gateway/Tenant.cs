@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Federation.Core.Bundles;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
@@ -25,6 +26,7 @@ internal sealed class Tenant(
     private ImmutableDictionary<RegionId, Tenant> _elsewhere = ImmutableDictionary<RegionId, Tenant>.Empty;
     private volatile Gateways? _gateways;
     private volatile FailoverEpochs? _failoverEpochs;
+    private volatile TenantReplacements? _replacements;
 
     public TenantView View => view;
 
@@ -126,6 +128,11 @@ internal sealed class Tenant(
     public FailoverEpochs FailoverEpochsIn(FederationImage image) => _failoverEpochs is { } known && ReferenceEquals(known.Image, image)
         ? known
         : _failoverEpochs = new(image, Names.Tenant.Name, view.Region);
+
+    /// <summary>They are computed once for each image of the ledger.</summary>
+    public TenantReplacements ReplacementsIn(FederationImage image) => _replacements is { } known && ReferenceEquals(known.Image, image)
+        ? known
+        : _replacements = new(image, Names.Tenant, view.Region);
 
     /// <summary>The ids of the tenant's topics in another region. They are computed once for each image of the ledger.</summary>
     public HomeTopicIds TopicIdsIn(FederationImage image, RegionId home) =>

@@ -37,11 +37,11 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         await _regions.StartAsync();
         Func<Task>[] steps =
         [
-            MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveBundleAsync, ManageTopicsOfClientsAsync, MoveUnderLoadAsync,
-            NoticeOtherWritersAsync, FailOverAsync,
+            MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveBundleAsync, ManageTopicsOfClientsAsync, DiscardForkAsync,
+            MoveUnderLoadAsync, NoticeOtherWritersAsync, FailOverAsync,
         ];
         var failures = new List<string>();
-        steps = [.. TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..4], LoseNoAcknowledgedRecordAsync];
+        steps = [.. TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..5], LoseNoAcknowledgedRecordAsync];
         foreach (var step in steps.Where(static one => one.Method.Name == (Environment.GetEnvironmentVariable("STEP") ?? one.Method.Name)))
         {
             var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
@@ -125,6 +125,45 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         Assert.Equal((6, 6), (Read(_us.Bootstrap, "demo.own").Count, Read(_regions.Gateway("ap"), "own").Count));
         await SeeAsync("topic delete-records own --all --yes", "own 0 4-9 10");
         await SeeAsync("topic delete own --yes -o json", "deleted");
+    }
+
+    /// <summary>A paused consumer has read records that only the mirror had. The home has others at these offsets.</summary>
+    private async Task DiscardForkAsync()
+    {
+        var partition = new TopicPartition("notes", 0);
+        await _regions.FedAsync("ap", $"topic create notes --partitions {Partitions} --home ap --mirror us".Split(' '));
+        using IProducer<string, string> home = Producer(_regions.Gateway("ap")), direct = Producer(_us.Bootstrap);
+        await WriteAsync(home, "notes", 0, 5, "first");
+        await AssertEqualAsync("notes", "ap", "us");
+        await WriteAsync(direct, "demo.notes", 0, 5, "stray");
+        using var consumer = Consumer(_regions.Gateway("us"));
+        consumer.Assign(new TopicPartitionOffset(partition, Offset.Beginning));
+        var read = new List<ConsumeResult<string, string>>();
+        Task ReadUntilAsync(string value) => Wait.UntilClientSeesAsync(
+            () =>
+            {
+                read.AddRange(consumer.Consume(TimeSpan.FromSeconds(1)) is { IsPartitionEOF: false } record ? [record] : []);
+                return read.Exists(record => record.Message.Value == value);
+            },
+            () => $"the consumer does not get {value}");
+        await ReadUntilAsync("stray 4");
+        consumer.Pause([partition]);
+
+        await WriteAsync(home, "notes", 0, 10, "second");
+        var fork = "";
+        await Wait.UntilAsync(
+            async () => (fork = (await FedAsync("status")).Output.Split(' ', '`').FirstOrDefault(IsFork) ?? "") != "", () => _lastCommand);
+        await Wait.UntilAsync(async () => (await FedAsync("moves", "discard", fork, "--yes")).ExitCode == 0, () => _lastCommand);
+        await AssertEqualAsync("notes", "ap", "us");
+        consumer.Commit(read[^1]);
+        Assert.Equal(5, consumer.Committed([partition], Wait.Limit)[0].Offset);
+
+        consumer.Resume([partition]);
+        await ReadUntilAsync("second 9");
+        Assert.Equal(Enumerable.Range(0, 10).Select(static i => $"second {i}"), read.Skip(10).Select(static one => one.Message.Value));
+        await _regions.FedAsync("ap", "topic", "delete", "notes", "--yes");
+
+        static bool IsFork(string word) => word.StartsWith("notes.fork-", StringComparison.Ordinal);
     }
 
     /// <summary>A job stays at the gateway of ap, while its bundle moves from Kafka to Kafka, to our broker, and back.</summary>

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Grants;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
@@ -19,16 +21,21 @@ internal static class ClientEpochs
     /// <summary>The tenants of a ledger from a backup. A switch that it has caught has long ended.</summary>
     public static TenantDirectory AfterRestore(FederationImage image)
     {
-        // The replacement of a copy raises its readers' epochs without any rule.
+        // The replacement of a copy or of a replica on Apache Kafka raises epochs without any rule.
         var readers = image.SharedCopies.Values.Where(static copy => copy.IsOnKafka).SelectMany(copy => image.GrantsOf(copy.Topic))
             .Select(static grant => grant.Reader).ToHashSet();
-        var shifted = image.Tenants.Tenants.Where(one => one.Value.Clients is not null || readers.Contains(one.Key));
-        return shifted.Aggregate(image.Tenants, (tenants, tenant) =>
+        IEnumerable<string> RegionsOf(string tenant, TenantAccount account) =>
+            account.Clients is not null || readers.Contains(tenant) ? image.Regions.Keys
+            : image.OwnAndSharedTopics(tenant).Where(static topic => topic.MayBeReplaced() && !topic.Replicas().IsEmpty)
+                .SelectMany(topic => image.Topics[topic.ClusterName].KafkaReplicas, static (_, replica) => replica.Region.Name).Distinct();
+
+        return image.Tenants.Tenants.Aggregate(image.Tenants, (tenants, tenant) =>
         {
             var routing = ClientRouting.Of(image, tenant.Key);
             var shift = routing.Shifts.Select(static one => one.Shift).DefaultIfEmpty().Max() + UnknownShift;
-            var shifts = image.Regions.Keys.Select(region => new RegionShift(region, shift));
-            return tenants.With(tenant.Value with { Clients = routing with { Change = null, Shifts = [.. shifts] } });
+            var shifts = RegionsOf(tenant.Key, tenant.Value).Select(region => new RegionShift(region, shift)).ToImmutableArray();
+            return shifts.IsEmpty ? tenants
+                : tenants.With(tenant.Value with { Clients = routing with { Change = null, Shifts = shifts } });
         });
     }
 

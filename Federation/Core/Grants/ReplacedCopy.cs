@@ -1,4 +1,7 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using System.Text.Json.Serialization;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
@@ -20,24 +23,40 @@ internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
     private const long NoticeMs = 600_000;
 
     /// <summary>What gateways give the batches of the new copy, to tell its consumers from those of the old one.</summary>
+    [JsonIgnore]
     public int Epoch => FailoverEpochs.Of(Cut.FencingEpoch);
 
     public static ReplacedCopy? Of(SharedCopy? copy) => copy?.Cut is { } cut ? new(cut, copy.CutUntilMs ?? long.MaxValue) : null;
 
-    /// <summary>The last replacement of a copy from which a reader has read in a region; null if there was none.</summary>
-    public static ReplacedCopy? Of(FederationImage image, TopicGrant grant, RegionId region) => Of(LastCopyOf(image, grant, region));
+    /// <summary>The last replacement of a copy or replica from which a reader has read in a region; null if there was none.</summary>
+    public static ReplacedCopy? Of(FederationImage image, TopicGrant grant, RegionId region)
+    {
+        var ofCopy = Of(LastCopyOf(image, grant, region));
+        if (image.Topics.GetValueOrDefault(grant.ClusterName)?.ReplacementIn(region) is not { Cut.FencingEpoch: var epoch } ofOwner
+            || epoch <= ofCopy?.Cut.FencingEpoch)
+        {
+            return ofCopy;
+        }
+
+        // A copy on our brokers is truncated after the owner's replica was replaced, and gets Kafka's epochs again.
+        var cluster = image.PlacementOf(region, grant.Reader);
+        var hasNewRecords = cluster == image.PlacementOf(region, grant.Owner)
+            || (image.CopyOn(cluster, grant.ClusterName) is { IsOnKafka: false } copy && copy.FencingEpoch >= epoch);
+        return hasNewRecords ? ofOwner : ofCopy;
+    }
 
     /// <summary>The copy when its replacement begins. Consumers may not have noticed an earlier one yet.</summary>
     public static SharedCopy Begin(
         FederationImage image, SharedCopy copy, FederatedTopic topic, RegionId region, List<OffsetRange> removed, long nowMs)
     {
-        var earlier = ReadersOf(image, copy, region).Select(grant => Of(image, grant, region)).Append(Of(copy))
-            .OfType<ReplacedCopy>().Where(known => nowMs < known.UntilMs).ToList();
-        var offsets = Enumerable.Range(0, removed.Select(static range => range.Partition + 1).Append(topic.Partitions).Max())
-            .Select(partition => removed.Where(range => range.Partition == partition).Select(static range => range.From)
-                .Concat(earlier.Select(known => known.EndOf(partition))).Append(EpochEnds.NotTruncated).Min());
-        return copy with { State = SharedCopyState.Deleting, Cut = new(region, topic.FencingEpoch, [.. offsets]), CutUntilMs = null };
+        var earlier = ReadersOf(image, copy, region).Select(grant => Of(image, grant, region)).Append(Of(copy));
+        var offsets = FirstRemoved(topic.Partitions, removed, earlier, nowMs);
+        return copy with { State = SharedCopyState.Deleting, Cut = new(region, topic.FencingEpoch, offsets), CutUntilMs = null };
     }
+
+    /// <summary>A replacement that consumers can notice from now on.</summary>
+    public static ReplacedCopy Ready(RegionId region, long fencingEpoch, List<OffsetRange> removed, ReplacedCopy? earlier, long nowMs) =>
+        new(new(region, fencingEpoch, FirstRemoved(partitions: 0, removed, [earlier], nowMs)), nowMs + NoticeMs);
 
     /// <summary>The copy when readers may use it.</summary>
     public static SharedCopy Open(SharedCopy copy, long nowMs) =>
@@ -84,12 +103,27 @@ internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
         }
     }
 
+    /// <summary>A paused consumer commits its position in the old copy. Whoever continued there would skip records.</summary>
+    public void Lower(OffsetCommitRequest.OffsetCommitRequestTopic commit)
+    {
+        foreach (var partition in commit.Partitions.Where(static one => one.CommittedLeaderEpoch >= 0))
+        {
+            var end = EndOf(partition.PartitionIndex, partition.CommittedLeaderEpoch) ?? EpochEnds.NotTruncated;
+            partition.CommittedOffset = Math.Min(partition.CommittedOffset, end);
+        }
+    }
+
     /// <summary>The records that raise the leader epochs of a copy's readers.</summary>
     public IEnumerable<FederationRecord> RaiseEpochs(FederationImage image, SharedCopy copy) =>
-        from grant in ReadersOf(image, copy, Cut.Region)
-        let routing = ClientRouting.Of(image, grant.Reader)
-        let shift = Math.Max(Epoch, routing.ShiftOf(Cut.Region.Name) + TenantUnit.SpareEpochs)
-        select new FederationRecord.ClientsRouted(grant.Reader, routing.Raise([new(Cut.Region.Name, shift)]));
+        ReadersOf(image, copy, Cut.Region).Select(grant => RaiseEpochs(image, grant.Reader));
+
+    /// <summary>The record that raises a tenant's leader epochs in the region.</summary>
+    public FederationRecord.ClientsRouted RaiseEpochs(FederationImage image, string tenant)
+    {
+        var routing = ClientRouting.Of(image, tenant);
+        var shift = Math.Max(Epoch, routing.ShiftOf(Cut.Region.Name) + TenantUnit.SpareEpochs);
+        return new(tenant, routing.Raise([new(Cut.Region.Name, shift)]));
+    }
 
     /// <summary>Whether gateways show the replacement to a reader. One whose epochs were not raised has come later.</summary>
     public bool IsShown(int epochShift, long nowMs) => Epoch <= epochShift && nowMs < UntilMs;
@@ -100,6 +134,18 @@ internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
 
     private static IEnumerable<TopicGrant> ReadersOf(FederationImage image, SharedCopy copy, RegionId region) =>
         image.GrantsOf(copy.Topic).Where(grant => grant.Alias is not null && image.PlacementOf(region, grant.Reader) == copy.Cluster);
+
+    private static ImmutableArray<long> FirstRemoved(
+        int partitions, List<OffsetRange> removed, IEnumerable<ReplacedCopy?> earlier, long nowMs)
+    {
+        var shown = earlier.OfType<ReplacedCopy>().Where(known => nowMs < known.UntilMs).ToList();
+        return
+        [
+            .. Enumerable.Range(0, removed.Select(static range => range.Partition + 1).Append(partitions).Max())
+                .Select(partition => removed.Where(range => range.Partition == partition).Select(static range => range.From)
+                    .Concat(shown.Select(known => known.EndOf(partition))).Append(EpochEnds.NotTruncated).Min()),
+        ];
+    }
 
     private static SharedCopy? LastCopyOf(FederationImage image, TopicGrant grant, RegionId region) =>
         grant.FormerCopies?.FirstOrDefault(former => former.Cut?.Region == region)

@@ -124,6 +124,11 @@ public sealed record FederatedTopic(
     [JsonInclude]
     internal long? TruncatedMs { get; init; }
 
+    /// <summary>The last replacement of each region's replica on Apache Kafka; null if there was none.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<Grants.ReplacedCopy>? Replacements { get; init; }
+
     /// <summary>Records that returned regions had and the home lacks, newest last.</summary>
     public ImmutableArray<TopicFork> Forks { get; init; } = [];
 

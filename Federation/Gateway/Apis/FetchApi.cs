@@ -39,12 +39,10 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             && request.RackId != r.Tenant.View.Region.Name;
         r.Connection.Zone.Rack = isZone ? request.RackId : null;
         request.RackId = "";
-        for (var i = 0; r.Attached.HasReplaced && i < request.Topics.Count; i++)
+        for (var (i, count) = (0, r.ShowsReplacement() ? request.Topics.Count : 0); i < count; i++)
         {
             var topic = request.Topics[i];
-            var attached = topic.TopicId == Guid.Empty ? r.Attached.ByAlias(topic.Topic)
-                : r.Attached.ByClusterId(r.Translation.IdToCluster(topic.TopicId));
-            if (r.ReplacementOf(attached) is not null)
+            if (r.ReplacementAskedAs(topic.Topic, topic.TopicId) is not null)
             {
                 ReplacedCopy.Fence(topic, r.Arrival.EpochShift);
             }
@@ -128,7 +126,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         var epochs = r.Connection.Route.Place?.Routing.IsRecent == true ? r.Tenant.FailoverEpochsIn(r.Connection.Image!) : null;
         foreach (var topic in response.Responses)
         {
-            var replaced = r.ReplacementOf(r.Attached.ByClusterId(topic.TopicId) ?? r.Attached.ByClusterName(topic.Topic));
+            var replaced = r.ReplacementOf(topic.Topic, topic.TopicId);
             foreach (var partition in topic.Partitions)
             {
                 r.Connection.Traffic.CountRead(r.Tenant.Names.Tenant.Name, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);

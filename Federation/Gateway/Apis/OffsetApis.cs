@@ -42,6 +42,11 @@ internal sealed class OffsetCommitApi : CoordinatorApi<OffsetCommitRequest, Offs
 
     protected override ValueTask<Answer> ServeAsync(GatewayRequest r, OffsetCommitRequest request)
     {
+        foreach (var topic in r.ShowsReplacement() ? request.Topics : [])
+        {
+            r.ReplacementAskedAs(topic.Name, topic.TopicId)?.Lower(topic);
+        }
+
         if (BundleRoutes.HasOtherEpochs(r, request.GroupId))
         {
             CommittedEpochs.Remove(request);
@@ -142,7 +147,7 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
         r.Translation.Filter.Offsets(response);
         var hidesEpochs = r.Connection.Image is { } image
             && ClientEpochs.HidesCommitted(image, r.Tenant.Names.Tenant, r.Tenant.View.Region);
-        hidesEpochs |= r.Attached.HasReplaced && r.Attached.All.Any(topic => r.ReplacementOf(topic) is not null);
+        hidesEpochs |= r.ShowsReplacement();
         if (hidesEpochs || BundleRoutes.Exist(r))
         {
             CommittedEpochs.Remove(response, group => hidesEpochs || BundleRoutes.HasOtherEpochs(r, NameOf(group)));

@@ -73,7 +73,7 @@ internal sealed class OffsetForLeaderEpochApi
             ? new(place.Routing, image.AsReadBy(topic, r.Tenant.Names.Tenant.Name), r.Tenant.View.Region)
             {
                 IsLeaving = place.IsLeaving,
-                Replaced = r.ReplacementOf(r.Attached.ByClusterName(clusterName)),
+                Replaced = r.ReplacementOf(clusterName, Guid.Empty),
             }
             : null;
 

@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
@@ -53,9 +54,19 @@ internal static class RequestNames
         }
     }
 
-    /// <summary>The replacement of an attached topic's copy, if the client may have yet to learn of it.</summary>
-    public static ReplacedCopy? ReplacementOf(this GatewayRequest r, AttachedTopic? topic) =>
-        topic?.Replaced is { } replaced && replaced.IsShown(r.Arrival.EpochShift, r.Connection.Clock.WallMs) ? replaced : null;
+    /// <summary>The replacement of a topic's log, by the cluster's name or id, if the client may have yet to learn of it.</summary>
+    public static ReplacedCopy? ReplacementOf(this GatewayRequest r, string name, Guid id) =>
+        ((r.Attached.ByClusterId(id) ?? r.Attached.ByClusterName(name))?.Replaced ?? OwnReplacements(r)?.Find(name, id)) is { } replaced
+        && IsShown(r, replaced) ? replaced : null;
+
+    /// <summary>The same, by the tenant's name or id.</summary>
+    public static ReplacedCopy? ReplacementAskedAs(this GatewayRequest r, string name, Guid id) =>
+        id == Guid.Empty ? r.ReplacementOf(r.Names.TopicToCluster(name), id) : r.ReplacementOf("", r.Translation.IdToCluster(id));
+
+    /// <summary>Whether any topic has such a replacement.</summary>
+    public static bool ShowsReplacement(this GatewayRequest r) =>
+        (r.Attached.HasReplaced && HasShown(r, r.Attached.All.Select(static topic => topic.Replaced)))
+        || (OwnReplacements(r) is { All.Count: > 0 } own && HasShown(r, own.All));
 
     /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The id is zero if the request has the name itself.</summary>
     public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.NameOf(id) is not null;
@@ -71,4 +82,12 @@ internal static class RequestNames
         return r.Granted.ByAlias(name) is not null ? $"Topic '{name}' already exists."
             : RemoteHomes.WhyTaken(image, r.Tenant.View.Region, r.Tenant.Names.Tenant, name);
     }
+
+    private static TenantReplacements? OwnReplacements(GatewayRequest r) =>
+        r.Connection is { Route.Place: not null, Image: { } image } && r.Arrival.EpochShift > 0 ? r.Tenant.ReplacementsIn(image) : null;
+
+    private static bool HasShown(GatewayRequest r, IEnumerable<ReplacedCopy?> all) => all.Any(one => one is not null && IsShown(r, one));
+
+    private static bool IsShown(GatewayRequest r, ReplacedCopy replaced) =>
+        replaced.IsShown(r.Arrival.EpochShift, r.Connection.Clock.WallMs);
 }

@@ -1,3 +1,5 @@
+using System.Buffers;
+using Federation.Control.Quorum;
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Clients;
@@ -101,6 +103,16 @@ public sealed class SharedCopyRulesTests
         Accept(tenant == "shop" ? new TakeOverCopy(tenant, cluster, ClusterKind.ApacheKafka) : new PlaceTenant(tenant, cluster));
         Assert.Null(_image.CopyOn(cluster, "shop.orders"));
         Assert.Equal(replaced, Shown);
+    }
+
+    [Fact]
+    public void A_snapshot_keeps_a_former_copy()
+    {
+        var (replaced, codec, bytes) = (Replace(from: 7, nowMs: 0), new ControlCodec(), new ArrayBufferWriter<byte>());
+        Accept(new PlaceTenant("bank", "eu"));
+        codec.WriteImage(bytes, _image);
+        _image = codec.ReadImage(bytes.WrittenSpan);
+        Assert.Equal((replaced.Epoch, replaced.UntilMs, 7), (Shown!.Epoch, Shown.UntilMs, Shown.EndOf(0, asked: 0)));
     }
 
     [Fact]

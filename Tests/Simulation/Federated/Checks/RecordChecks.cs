@@ -117,7 +117,7 @@ internal sealed class RecordChecks(World world, Round round)
             Invariant.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
             foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
             {
-                world.History.CopiedAgain.UnionWith(fork.InTopic is not null ? [fork.Region.Name] : []);
+                world.History.HasForkOnKafka |= fork.InTopic is not null;
                 var name = fork.InTopic ?? fork.Topic;
                 var records = await world.ReadAsync(fork.Region.Name, name, isCommitted: false);
                 var isExplained = round.MayDiverge || BeginsWithLateWrites(topic, fork, records);

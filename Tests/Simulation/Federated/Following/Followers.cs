@@ -57,7 +57,8 @@ internal sealed class Followers(World world)
     /// <summary>Whether this round has no fault, and the operator has not deleted the replica that they read.</summary>
     public bool KeepPositions => world.IsCalm && _round?.RemovedRegion != Region;
 
-    private bool MayLoseLogs => _round is { LosesDisks: true } or { RemovedRegion: not null } || world.History.CopiedAgain.Count > 0;
+    private bool MayLoseLogs => _round is { LosesDisks: true } or { RemovedRegion: not null }
+        || world.History is { CopiedAgain.Count: > 0 } or { HasForkOnKafka: true };
 
     public FollowingClient Connect(int deliveryTimeoutMs)
     {

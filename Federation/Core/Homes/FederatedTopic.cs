@@ -126,7 +126,6 @@ public sealed record FederatedTopic(
 
     /// <summary>The last replacement of each region's replica on Apache Kafka; null if there was none.</summary>
     [JsonInclude]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal IReadOnlyList<Grants.ReplacedCopy>? Replacements { get; init; }
 
     /// <summary>Records that returned regions had and the home lacks, newest last.</summary>

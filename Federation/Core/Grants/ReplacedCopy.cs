@@ -103,7 +103,10 @@ internal sealed record ReplacedCopy(ReplicaCut Cut, long UntilMs)
         }
     }
 
-    /// <summary>A paused consumer commits its position in the old copy. Whoever continued there would skip records.</summary>
+    /// <summary>
+    /// Lowers a committed offset to the truncation offset if its leader epoch is from the old log. A paused consumer keeps committing its
+    /// old position, so the next member that gets the partition would skip the new records before that position.
+    /// </summary>
     public void Lower(OffsetCommitRequest.OffsetCommitRequestTopic commit)
     {
         foreach (var partition in commit.Partitions.Where(static one => one.CommittedLeaderEpoch >= 0))

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Federation.Core.Bundles;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Bundles;
 using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.Routing;

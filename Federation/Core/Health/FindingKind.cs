@@ -80,7 +80,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind RemoteStoreFailing = new(
         "remote-store-failing",
         Severity.Critical,
-        "Repair the object store, the network to it, or the settings under `broker.tiering`. Until then, tiered topics keep all new records on the disks: enlarge them if needed.");
+        "Repair the object store, the network to it, or the settings under `broker.tiering`. If the bucket belongs to a cluster that is "
+            + "lost, run `fed restore --take-over`. Until then, tiered topics keep all new records on the disks: enlarge them if needed.");
     public static readonly FindingKind BucketKeepsDeleted = new(
         "bucket-keeps-deleted",
         Severity.Warning,

@@ -73,8 +73,9 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
             TransactionTimeoutMs = (int)StepLimit.TotalMilliseconds,
         }).SetLogHandler(static (_, _) => { }).Build();
 
-    private static IConsumer<string, string> Consumer(string bootstrap) => new ConsumerBuilder<string, string>(
-        new ConsumerConfig(CheckedLoad.Client(bootstrap)) { GroupId = "billing", EnableAutoCommit = false, EnablePartitionEof = true }).SetLogHandler(static (_, _) => { }).Build();
+    private static IConsumer<string, string> Consumer(string bootstrap, string group = "billing") => new ConsumerBuilder<string, string>(
+        new ConsumerConfig(CheckedLoad.Client(bootstrap)) { GroupId = group, EnableAutoCommit = false, EnablePartitionEof = true })
+        .SetLogHandler(static (_, _) => { }).Build();
 
     private static IAdminClient Admin(KafkaBroker cluster) => new AdminClientBuilder(CheckedLoad.Client(cluster.Bootstrap)).SetLogHandler(static (_, _) => { }).Build();
 
@@ -135,6 +136,15 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         using IProducer<string, string> home = Producer(_regions.Gateway("ap")), direct = Producer(_us.Bootstrap);
         await WriteAsync(home, "notes", 0, 5, "first");
         await AssertEqualAsync("notes", "ap", "us");
+
+        // Kafka refuses the link's commits for a group with a member.
+        using IConsumer<string, string> member = Consumer(_regions.Gateway("us"), "running"),
+            inHome = Consumer(_regions.Gateway("ap"), "running");
+        member.Subscribe("notes");
+        await Wait.UntilClientSeesAsync(() => member.Consume(100) is { IsPartitionEOF: true }, () => "the member does not join");
+        member.Commit([new TopicPartitionOffset(partition, 3)]);
+        await Wait.UntilClientSeesAsync(() => inHome.Committed([partition], Wait.Limit)[0].Offset == 3, () => "ap lacks the commit");
+
         await WriteAsync(direct, "demo.notes", 0, 5, "stray");
         using var consumer = Consumer(_regions.Gateway("us"));
         consumer.Assign(new TopicPartitionOffset(partition, Offset.Beginning));
@@ -155,6 +165,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
             async () => (fork = (await FedAsync("status")).Output.Split(' ', '`').FirstOrDefault(IsFork) ?? "") != "", () => _lastCommand);
         await Wait.UntilAsync(async () => (await FedAsync("moves", "discard", fork, "--yes")).ExitCode == 0, () => _lastCommand);
         await AssertEqualAsync("notes", "ap", "us");
+        Assert.Equal(3, member.Committed([partition], Wait.Limit)[0].Offset);
         consumer.Commit(read[^1]);
         Assert.Equal(5, consumer.Committed([partition], Wait.Limit)[0].Offset);
 

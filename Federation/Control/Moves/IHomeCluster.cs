@@ -70,7 +70,7 @@ public interface IHomeCluster
     /// <summary>Appends another replica's batches at their own offsets, to a topic whose home is this cluster and that is not promoted yet.</summary>
     Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => throw new NotSupportedException();
 
-    /// <summary>Returns the result of a <see cref="BundleCall"/>, or of a read over the link.</summary>
+    /// <summary>Returns the result of a <see cref="BundleCall"/>, of a call about groups, or of a read over the link.</summary>
     Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => throw new NotSupportedException();
 }
 

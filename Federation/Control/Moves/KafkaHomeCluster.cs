@@ -3,6 +3,7 @@ using Federation.Clusters;
 using Federation.Control.Clusters;
 using Federation.Control.Regions;
 using Federation.Control.Restoring;
+using Federation.Control.TenantMoves;
 using Federation.Core.ApacheKafka;
 using Federation.Core.ClusterCalls;
 using Federation.Core.LogCopies;
@@ -116,6 +117,7 @@ public sealed class KafkaHomeCluster : IHomeCluster
 
     public Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => bundleCall is LinkRead
         ? SendAsync(bundleCall, cancel)
+        : GroupCalls.Serves(bundleCall) ? _connector.UseAsync(calls => new GroupCalls(calls).CarryOutAsync(bundleCall, cancel))
         : _connector.UseAsync(calls => new BundleCluster(calls, _secret, cancel).CarryOutAsync(bundleCall));
 
     public Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) =>

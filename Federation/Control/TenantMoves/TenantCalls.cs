@@ -16,6 +16,7 @@ using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
+using static Federation.Control.TenantMoves.CoordinatorRequests;
 using static Federation.Core.TenantMoves.TenantCall;
 
 namespace Federation.Control.TenantMoves;
@@ -24,8 +25,6 @@ namespace Federation.Control.TenantMoves;
 internal sealed class TenantCalls : IAsyncDisposable
 {
     private const int PerRequest = 100;
-    private const int MaxAttempts = 100;
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     // Another region waits for a plan, and should learn which cluster does not answer.
     private static readonly TimeSpan LookUpLimit = TimeSpan.FromSeconds(5);
@@ -33,11 +32,13 @@ internal sealed class TenantCalls : IAsyncDisposable
     private readonly string _name;
     private readonly ClusterClient _client;
     private readonly RegionEffects _effects;
+    private readonly GroupCalls _groups;
 
     public TenantCalls(MemberCluster cluster, IControlLedger ledger, ReadOnlyMemory<byte> secret, Clock clock)
     {
         var connector = new ClusterConnector(cluster.Address, ControlClients.ClientId, clock.Provider) { LookUpLimit = LookUpLimit };
         (_name, _client) = (cluster.Name, connector.Open());
+        _groups = new(_client);
         _effects = new(ledger, clock) { Region = cluster.Region, Cluster = new KafkaHomeCluster(cluster.Address, clock, secret), Kafka = new KafkaBrokers(connector) };
     }
 
@@ -48,14 +49,7 @@ internal sealed class TenantCalls : IAsyncDisposable
         {
             return call switch
             {
-                ReadGroups read => await ReadGroupsAsync(name => QualifiedName.IsOf(name, read.Tenant), cancel).ConfigureAwait(false),
-                ReadNamedGroups read => await ReadGroupsAsync(read.IsWanted, cancel).ConfigureAwait(false),
-                RemoveMembers(var left) =>
-                    await ChangeAsync(left.Name, group => RemoveMembersAsync(group, left, cancel), cancel).ConfigureAwait(false),
-                SetOffsets set => await ChangeAsync(
-                    set.Group, group => group.SetOffsetsAsync(set.IsShare, set.Offsets.Select(static at => new PartitionOffset(at.Key, at.Value.Offset) { Metadata = at.Value.Metadata }), cancel), cancel)
-                    .ConfigureAwait(false),
-                DeleteGroup delete => await ChangeAsync(delete.Group.Name, group => DeleteAsync(group, delete.Group, cancel), cancel).ConfigureAwait(false),
+                _ when GroupCalls.Serves(call) => await _groups.CarryOutAsync(call, cancel).ConfigureAwait(false),
                 ReadGroupSettings read => await ReadAsync(read, cancel).ConfigureAwait(false),
                 ReadTransactions read => await ReadAsync(read, cancel).ConfigureAwait(false),
                 InitProducer init => await InitAsync(init, cancel).ConfigureAwait(false),
@@ -77,71 +71,10 @@ internal sealed class TenantCalls : IAsyncDisposable
         await _effects.Kafka!.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static void Require(short error, string what)
-    {
-        if (error != 0)
-        {
-            throw new IOException($"{what}: {(ErrorCode)error}");
-        }
-    }
-
-    private static async Task<ErrorCode> DeleteAsync(GroupCoordinatorCalls calls, GroupSample group, CancellationToken cancel)
-    {
-        await calls.RemoveAsync(group.Members, cancel).ConfigureAwait(false);
-        return await calls.DeleteAsync(cancel).ConfigureAwait(false) is var error && error == ErrorCode.GroupIdNotFound ? ErrorCode.None : error;
-    }
-
-    private static async Task<ErrorCode> RemoveMembersAsync(GroupCoordinatorCalls calls, GroupSample group, CancellationToken cancel)
-    {
-        await calls.RemoveAsync(group.Members, cancel).ConfigureAwait(false);
-        return ErrorCode.None;
-    }
-
-    /// <summary>A new cluster creates its coordinators at their first use.</summary>
-    private static bool IsTemporary(ErrorCode error) =>
-        error is ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator or ErrorCode.ConcurrentTransactions;
-
     private async Task<TResponse> AskAsync<TRequest, TResponse>(DnsEndPoint? broker, TRequest request, short maxVersion, CancellationToken cancel)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : class, IWireMessage<TResponse>, new() =>
         (TResponse)await _effects.Kafka!.SendAsync(new Core.ApacheKafka.KafkaCall<TRequest, TResponse>(broker, request, maxVersion), cancel).ConfigureAwait(false);
-
-    /// <summary>Fails if a partition of the topics has no leader: what it has would be missing in the brokers' answers.</summary>
-    private async Task<ClusterLayout> LayoutAsync(IReadOnlyList<string> topics, CancellationToken cancel)
-    {
-        var layout = await _client.WithAnyBrokerAsync(() => _client.LayoutAsync(topics, cancel)).ConfigureAwait(false);
-        return layout.Partitions.FirstOrDefault(partition => !layout.Leaders.ContainsKey((partition.Topic, partition.Partition))) is { Topic: not null } lost
-            ? throw new IOException($"{lost.Topic}-{lost.Partition} has no leader") : layout;
-    }
-
-    private async Task RepeatAsync(string what, Func<Task<ErrorCode>> attempt, CancellationToken cancel)
-    {
-        var error = await attempt().ConfigureAwait(false);
-        for (var attempts = 1; IsTemporary(error) && attempts < MaxAttempts; attempts++)
-        {
-            await Task.Delay(RetryAfter, _client.Time, cancel).ConfigureAwait(false);
-            error = await attempt().ConfigureAwait(false);
-        }
-
-        Require((short)error, what);
-    }
-
-    private async Task<object> ReadGroupsAsync(Func<string, bool> isWanted, CancellationToken cancel)
-    {
-        var layout = await LayoutAsync(["__consumer_offsets"], cancel).ConfigureAwait(false);
-        var (groups, unreadable) = await ClusterGroups.ReadAsync(_client, layout.Brokers, isWanted, cancel).ConfigureAwait(false);
-        return unreadable.FirstOrDefault(static group => group.Value != ErrorCode.GroupIdNotFound) is { Key: not null } first
-            ? throw new IOException($"group {first.Key} cannot be read: {first.Value}") : groups;
-    }
-
-    private async Task<object?> ChangeAsync(string group, Func<GroupCoordinatorCalls, Task<ErrorCode>> change, CancellationToken cancel)
-    {
-        async Task<ErrorCode> AttemptAsync() => await _client.FindCoordinatorsAsync([group], cancel).ConfigureAwait(false) is [var found] && found.Broker is { } broker
-            ? await change(new(_client, broker, group)).ConfigureAwait(false) : ErrorCode.CoordinatorNotAvailable;
-
-        await RepeatAsync($"group {group} cannot be changed", AttemptAsync, cancel).ConfigureAwait(false);
-        return null;
-    }
 
     private async Task<object> ReadAsync(ReadGroupSettings read, CancellationToken cancel)
     {
@@ -155,7 +88,7 @@ internal sealed class TenantCalls : IAsyncDisposable
     private async Task<object> ReadAsync(ReadTransactions read, CancellationToken cancel)
     {
         var all = new List<TransactionSample>();
-        foreach (var broker in (await LayoutAsync(["__transaction_state"], cancel).ConfigureAwait(false)).Brokers)
+        foreach (var broker in (await _client.CompleteLayoutAsync(["__transaction_state"], cancel).ConfigureAwait(false)).Brokers)
         {
             var listed = await AskAsync<ListTransactionsRequest, ListTransactionsResponse>(broker, new(), 0, cancel).ConfigureAwait(false);
             Require(listed.ErrorCode, "transactions are not listed");
@@ -183,7 +116,7 @@ internal sealed class TenantCalls : IAsyncDisposable
             return broker is null ? error : (ErrorCode)(answer = await AskAsync<InitProducerIdRequest, InitProducerIdResponse>(broker, request, 4, cancel).ConfigureAwait(false)).ErrorCode;
         }
 
-        await RepeatAsync($"{init.TransactionalId} gets no producer id", AttemptAsync, cancel).ConfigureAwait(false);
+        await _client.RepeatAsync($"{init.TransactionalId} gets no producer id", AttemptAsync, cancel).ConfigureAwait(false);
         return (answer.ProducerId, answer.ProducerEpoch);
     }
 
@@ -218,7 +151,7 @@ internal sealed class TenantCalls : IAsyncDisposable
     private async Task<object> ReadAsync(ReadDisks read, CancellationToken cancel)
     {
         var folders = new List<DescribeLogDirsResponse.DescribeLogDirsResult>();
-        foreach (var broker in (await LayoutAsync([], cancel).ConfigureAwait(false)).Brokers)
+        foreach (var broker in (await _client.CompleteLayoutAsync([], cancel).ConfigureAwait(false)).Brokers)
         {
             var answer = await AskAsync<DescribeLogDirsRequest, DescribeLogDirsResponse>(broker, new() { Topics = null }, 4, cancel).ConfigureAwait(false);
             Require(answer.ErrorCode, "its disks are not described");

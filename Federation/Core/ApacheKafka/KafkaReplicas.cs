@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.Bundles;
 using Federation.Core.Clusters;
+using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel;
@@ -223,10 +224,13 @@ public sealed class KafkaReplicas
         var starts = new long[topic.Partitions];
         yield return new All(starts.Select((_, i) => ReadStart(topic, i, starts)), PartitionsAtOnce);
         var fills = isPresent || starts.Max() > Limits.MaxKafkaMarkersAtStart;
+
+        // After a discarded fork, gateways also hide the topic until its groups have their offsets again.
+        var cut = topic.ReplacementIn(region) is { } replaced && _machine.WallMs < replaced.UntilMs ? replaced.Cut : null;
         if (!isPresent)
         {
             yield return All.One(Create(topic, kafka));
-            var note = All.One(Note(topic, region, kafka.Id, fills)) with { MayFail = true };
+            var note = All.One(Note(topic, region, kafka.Id, isFilling: fills || cut is not null)) with { MayFail = true };
             yield return note;
             if (note.Failure is { } failure)
             {
@@ -244,8 +248,20 @@ public sealed class KafkaReplicas
             // The home may have deleted more records meanwhile.
             var reached = starts.ToArray();
             yield return new All(starts.Select((_, i) => ReadStart(topic, i, starts)), PartitionsAtOnce);
-            yield return starts.Zip(reached).Any(static log => log.First - log.Second > Limits.MaxKafkaGap / 10) ? new Fail($"the log start in {topic.Home} has moved on")
-                : All.One(Note(topic, region, kafka.Id, isFilling: false));
+            if (starts.Zip(reached).Any(static log => log.First - log.Second > Limits.MaxKafkaGap / 10))
+            {
+                yield return new Fail($"the log start in {topic.Home} has moved on");
+            }
+        }
+
+        if (cut is not null)
+        {
+            yield return All.One(SavedOffsets.RestoreFromHome(topic, cut));
+        }
+
+        if (fills || cut is not null)
+        {
+            yield return All.One(Note(topic, region, kafka.Id, isFilling: false));
         }
     }
 

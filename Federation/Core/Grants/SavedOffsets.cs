@@ -7,7 +7,7 @@ using static Federation.Core.TenantMoves.TenantCall;
 
 namespace Federation.Core.Grants;
 
-/// <summary>The procedures that keep the readers' offsets while a copy on Apache Kafka is deleted and created again. Pure.</summary>
+/// <summary>The procedures that keep groups' offsets while a topic on Apache Kafka is deleted and created again. Pure.</summary>
 internal static class SavedOffsets
 {
     /// <summary>Reads the offsets, and lowers them to the start of the removed ranges.</summary>
@@ -24,12 +24,35 @@ internal static class SavedOffsets
             select new SavedOffset(sample.Name, sample.Type == GroupType.Share, stored.Key.Partition, offset, stored.Value.Metadata));
     }
 
-    /// <summary>Stores the offsets that groups lack. Their members join again, and so give up their positions in the old log.</summary>
-    public static IEnumerable<RegionCall> Restore(SharedCopy copy)
+    /// <summary>
+    /// Gives the groups that run here the home's offsets, lowered to the truncation. Kafka has deleted their offsets with the old replica,
+    /// and refuses the link's commits while they have members. These would otherwise start where auto.offset.reset says.
+    /// </summary>
+    public static IEnumerable<RegionCall> RestoreFromHome(FederatedTopic topic, ReplicaCut cut)
     {
-        var kafka = new KafkaTopic(copy.Topic);
-        yield return RegionCall.All.Calls(copy.Offsets.IsEmpty ? [] : [kafka.Find()]);
-        foreach (var saved in copy.Offsets.Where(one => one.Partition < kafka.Leaders.Count)
+        var inHome = new ReadGroupOffsets(topic.Home, Tenant: null);
+        yield return inHome;
+        var offsets = inHome.Result.Where(one => one is { IsShare: false, Offset: >= 0 } && one.Partition.Topic == topic.ClusterName)
+            .ToLookup(one => QualifiedName.Of(one.Reader ?? topic.Tenant.Name, one.Group));
+        var here = new ReadNamedGroups(offsets.Contains);
+        yield return here;
+        yield return RegionCall.All.One(Restore(topic.ClusterName, [
+            .. from sample in here.Result
+               where sample.Members.Count > 0
+               from one in offsets[sample.Name]
+               let partition = one.Partition.Partition
+               select new SavedOffset(sample.Name, IsShare: false, partition, Math.Min(one.Offset, cut.At(partition)), Metadata: null),
+        ]));
+    }
+
+    /// <summary>Stores the offsets that groups lack. Their members join again, and so give up their positions in the old log.</summary>
+    public static IEnumerable<RegionCall> Restore(SharedCopy copy) => Restore(copy.Topic, copy.Offsets);
+
+    private static IEnumerable<RegionCall> Restore(string topic, IReadOnlyList<SavedOffset> offsets)
+    {
+        var kafka = new KafkaTopic(topic);
+        yield return RegionCall.All.Calls(offsets.Count == 0 ? [] : [kafka.Find()]);
+        foreach (var saved in offsets.Where(one => one.Partition < kafka.Leaders.Count)
             .GroupBy(static one => (one.Group, one.IsShare)))
         {
             var read = new ReadNamedGroups(name => name == saved.Key.Group);
@@ -37,7 +60,7 @@ internal static class SavedOffsets
             var group = read.Result.SingleOrDefault();
 
             // A member may have committed its old position meanwhile. Only an offset from another region is newer than the saved one.
-            var missing = saved.Select(one => (At: new TopicPartition(copy.Topic, one.Partition), Saved: one))
+            var missing = saved.Select(one => (At: new TopicPartition(topic, one.Partition), Saved: one))
                 .Where(one => group?.Offsets.TryGetValue(one.At, out var now) != true
                     || !(now.Offset == one.Saved.Offset || CommitMarks.Has(now)))
                 .ToDictionary(static one => one.At, static one => new SampledOffset(one.Saved.Offset)

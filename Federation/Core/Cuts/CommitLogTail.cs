@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Kernel.Ids;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using static Federation.Core.RegionControl.RegionCall;
@@ -14,7 +15,8 @@ internal sealed record LoggedRecord(long Offset, CommitLogValue Value)
 
 /// <summary>The records of the region's commit log before an offset, as far back as they have been read.</summary>
 /// <param name="end">The log has committed records up to this offset.</param>
-internal sealed class CommitLogTail(FederatedTopic log, long end)
+/// <param name="region">Another region whose commit log is read instead; null for this one.</param>
+internal sealed class CommitLogTail(FederatedTopic log, long end, RegionId? region = null)
 {
     private const int FirstStepRecords = 1024;
 
@@ -51,7 +53,8 @@ internal sealed class CommitLogTail(FederatedTopic log, long end)
         var start = Math.Min(offset, From);
         for (var next = start; next < From;)
         {
-            var read = new BundleCall.ReadRecords(log, 0, next);
+            Of<(byte[] Records, long From)> read =
+                region is { } other ? new ReadRecords(other, log, 0, next) : new BundleCall.ReadRecords(log, 0, next);
             yield return read;
             if (read.Result.From > next)
             {

@@ -37,11 +37,36 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         var tail = new CommitLogTail(log, removed.To);
         yield return All.One(tail.ReadFrom(removed.From));
         var offsets = new LoggedOffsets(bundle, machine.Image.IdsOf(bundle));
+        var before = offsets.Before(tail.Records).ToList();
+        if (tail.From > removed.From)
+        {
+            // A home with an old disk can lack transactions that a checkpoint has replaced here, so only it knows the offsets before them.
+            // This region has no checkpoint until the link has copied one. If it became the home before, it would have no offsets.
+            var inHome = new CommitLogTail(log, removed.From, log.Home);
 
-        // A home with an old disk can lack transactions that a checkpoint has replaced here. Then the offsets before them are unknown.
-        if ((tail.From > removed.From ? offsets.Removals(tail.Records) : offsets.Before(tail.Records)).ToList() is { Count: > 0 } before)
+            // If the home is lost too, the region has to continue without them.
+            yield return All.One(inHome.ReadUntil(() => inHome.Checkpoints.Any())) with { MayFail = true };
+            before = [.. LastOffsets(machine, bundle, inHome).Instead(tail.Records)];
+        }
+
+        if (before.Count > 0)
         {
             yield return new BundleCall.ReplaceOffsets(before);
+        }
+    }
+
+    /// <summary>
+    /// Finds what a mirror removes from its commit log. If the truncation would leave no checkpoint, it removes all records, so that the
+    /// link copies the home's checkpoints again. Without one, a failover finds no cut, and the log forgets the offsets of idle groups.
+    /// </summary>
+    public static IEnumerable<RegionCall> FindRemoved(
+        RegionMachine machine, FederatedTopic log, OffsetRange diverged, Action<OffsetRange> result)
+    {
+        if (machine.Image.CutBundleOf(log) is not null)
+        {
+            var kept = new CommitLogTail(log, diverged.From);
+            yield return All.One(kept.ReadUntil(() => kept.Checkpoints.Any()));
+            result(kept.Checkpoints.Any() ? diverged : diverged with { From = 0 });
         }
     }
 

@@ -45,12 +45,10 @@ internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> m
         FirstIn(records.Where(static record => !record.IsCheckpoint))
             .Select(static first => (At(first, first.PreviousOffset), first.PreviousMs));
 
-    /// <summary>
-    /// Like <see cref="Before"/>, but takes the offsets away, also those of checkpoints. A region that becomes the home gets them again
-    /// from the transactions that were kept.
-    /// </summary>
-    public IEnumerable<(GroupOffset Offset, long CommittedMs)> Removals(IEnumerable<LoggedRecord> records) =>
-        FirstIn(records).Select(static first => (At(first, -1), 0L));
+    /// <summary>Replaces the offsets of removed transactions and checkpoints by these; by -1 where there is none.</summary>
+    public IEnumerable<(GroupOffset Offset, long CommittedMs)> Instead(IEnumerable<LoggedRecord> removed) => FirstIn(removed).Select(one =>
+        _offsets.TryGetValue((one.Group, one.TopicId, one.Index), out var last) ? (last.Offset, Math.Abs(last.Offset.CommittedMs))
+        : (At(one, -1), 0L));
 
     private static long Negated(GroupOffset offset) => offset.CommittedMs > 0 ? -offset.CommittedMs : Math.Min(offset.CommittedMs, -1);
 

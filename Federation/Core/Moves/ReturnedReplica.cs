@@ -101,6 +101,12 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
         }
 
         yield return All.One(_topic.IsCommitLog ? CutSteps.UndoOffsets(machine, _topic, ranges[0]) : []);
+        if (_topic.IsCommitLog && _compared is not null)
+        {
+            // Only a home that has just answered can replace further records.
+            yield return All.One(CutSteps.FindRemoved(machine, _topic, ranges[0], removed => ranges = [removed]));
+        }
+
         yield return All.One(replica.Alter(removed: ranges));
 
         // A broker that became a partition's leader during the request has not removed the records.

@@ -70,9 +70,11 @@ public sealed class ConsistentCutTests
     }
 
     [Theory]
-    [InlineData(2, 1)]
-    [InlineData(1, -1)]
-    public void No_offset_of_a_removed_transaction_stays_although_its_record_is_deleted(long removedFrom, long expected)
+    [InlineData(2, null, 1)]
+    [InlineData(1, null, -1)]
+    [InlineData(1, -1L, -1)]
+    [InlineData(1, 2L, 2)]
+    public void No_offset_of_a_removed_transaction_stays_although_its_record_is_deleted(long removedFrom, long? inHome, long expected)
     {
         var (ledger, driver) = (new OrdersLedger(), new MachineDriver(OrdersLedger.Us));
         ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
@@ -83,8 +85,38 @@ public sealed class ConsistentCutTests
         RecordBatch.PatchOffsets(batch, 2, 0);
         driver.Run(ledger, seconds: 0, static _ => null);
         driver.Machine.Start(CutSteps.UndoOffsets(driver.Machine, ledger.Image.Topics[Bundle.LogClusterName], new(0, removedFrom, 3)));
-        driver.Run(ledger, seconds: 0, call => call is BundleCall.ReadRecords ? (batch, 2L) : null);
+        var checkpoint = new CommitLogValue();
+        if (inHome >= 0)
+        {
+            checkpoint.Offsets.Add(new() { Group = "demo.app-group", TopicId = OrdersLedger.OrdersId, Offset = inHome.Value });
+        }
+
+        driver.Run(ledger, seconds: 0, call => call switch
+        {
+            BundleCall.ReadRecords => (batch, 2L),
+            RegionCall.ReadRecords when inHome is null => new RegionFailure("the home does not answer"),
+            RegionCall.ReadRecords { Region.Name: "eu" } => (CommitLog.ToBatch(CommitLog.Encode(checkpoint), 0), 0L),
+            _ => null,
+        });
         Assert.Equal(expected, Assert.Single(Assert.Single(driver.Calls.OfType<BundleCall.ReplaceOffsets>()).Offsets).Offset.Offset);
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 0)]
+    [InlineData(3, 3)]
+    public void A_mirror_copies_its_commit_log_again_if_a_truncation_would_leave_no_checkpoint(long divergedFrom, long expected)
+    {
+        var (ledger, driver, removed) = (new OrdersLedger(), new MachineDriver(OrdersLedger.Us), new List<OffsetRange>());
+        ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        ledger.Do(new FederationCommand.NoteHome("demo", "__bundle_commits.app-", Other));
+        var checkpoint = CommitLog.ToBatch(CommitLog.Encode(new() { ReplayFrom = 2 }), 0);
+        RecordBatch.PatchOffsets(checkpoint, 2, 0);
+        driver.Run(ledger, seconds: 0, static _ => null);
+        var log = ledger.Image.Topics[Bundle.LogClusterName];
+        driver.Machine.Start(CutSteps.FindRemoved(driver.Machine, log, new(0, divergedFrom, 4), removed.Add));
+        driver.Run(ledger, seconds: 0, call => call is BundleCall.ReadRecords ? (checkpoint, 2L) : null);
+        Assert.Equal([new(0, expected, 4)], removed);
     }
 
     [Fact]

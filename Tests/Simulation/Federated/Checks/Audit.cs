@@ -26,6 +26,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
 
     public async Task RunAsync(Round round)
     {
+        _grants?.FollowAdvice = round.LosesDisks ? advice.RepairAsync : null;
         await advice.RepairAsync();
         if (round.LosesDisks || round.Has(Fault.OldLedger) || round.Has(Fault.DirectWrites) || round.Has(Fault.WritesToMirror))
         {

@@ -10,7 +10,13 @@ namespace Tests.Simulation.Federated.Grants;
 /// <summary>The rules S1 to S5 for shared topics.</summary>
 internal sealed class GrantChecks(World world, ReadingTenant tenant)
 {
+    /// <summary>A region looks for topics that the ledger does not know every 33 s, so its finding can come after all others.</summary>
+    private const int StrayTopicsMs = 40_000;
+
     private const int RevocationMs = 5_000;
+
+    /// <summary>Null unless an old disk may have brought a deleted copy back in this round. Only the operator deletes that one.</summary>
+    public Func<Task>? FollowAdvice { get; set; }
 
     /// <summary>Checks a revocation of the round, and undoes it.</summary>
     public async Task AttachAgainAsync()
@@ -108,8 +114,13 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
             || (tenant.Reads(topic) && world.RegionsOf(topic).Contains(cluster.Region)
                 && cluster == world.ClusterIn(cluster.Region, ReadingTenant.Name));
 
-        return World.EventuallyAsync("S5", () => Task.FromResult(world.Machines.Where(one => one.Cluster is { } at && !MayHave(at))
-            .Where(broker => Disks.RecordsOf(broker).Any(id => world.History.Writes[id].Topic.Name == topic.OwnName))
-            .Select(broker => $"{broker.Name} still has a copy of {topic.OwnName}").FirstOrDefault()));
+        var reportedMs = World.NowMs + StrayTopicsMs;
+        return World.EventuallyAsync("S5", async () =>
+        {
+            await (FollowAdvice is not null && World.NowMs >= reportedMs ? FollowAdvice() : Task.CompletedTask);
+            return world.Machines.Where(one => one.Cluster is { } at && !MayHave(at))
+                .Where(broker => Disks.RecordsOf(broker).Any(id => world.History.Writes[id].Topic.Name == topic.OwnName))
+                .Select(broker => $"{broker.Name} still has a copy of {topic.OwnName}").FirstOrDefault();
+        });
     }
 }

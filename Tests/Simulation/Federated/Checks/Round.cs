@@ -107,8 +107,13 @@ internal sealed class Round(World world)
         var unit = world.Plan.Topics.Where(topic => topic == write.Topic || (topic.IsInBundle && write.Topic.IsInBundle));
         var isPromised =
             unit.All(static topic => topic.HasRpoZero) && write.IsOwed && Faults.DistinctBy(static one => one.Region).Count() < 2;
-        return !isPromised
-            && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id));
+        var failovers = _failovers.FindAll(one => one.Topic == write.Topic);
+
+        // Apache Kafka has no sequences for the records that it has mirrored. As the new home, it acknowledges a retry at another offset,
+        // which the next home may lack although it has the first copy.
+        var isStoredTwice = failovers.SkipLast(1).Any(one =>
+            world.ClusterIn(one.To.Name).IsKafka && one.Safe.Contains(write.Id) && write.AcknowledgedMs > one.BegunMs);
+        return !isPromised && (isStoredTwice || failovers.Exists(one => write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id)));
     }
 
     /// <summary>Whether a coordinator knew that a failover had taken a transaction's record, when it was asked to commit.</summary>

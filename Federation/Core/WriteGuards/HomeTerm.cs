@@ -13,6 +13,7 @@ internal readonly record struct HomeTerm(Guid TopicId, long Since)
     public static HomeTerm Of(FederatedTopic topic) => new(topic.IdIn(topic.Home) ?? Guid.Empty, topic.HomeSince);
 
     /// <summary>The topic with this name, if the term has not ended; otherwise null.</summary>
+    /// <remarks>A tenant's move to Federation's brokers ends the term, although the topic may keep its id and its home region.</remarks>
     public FederatedTopic? TopicIn(FederationImage image, string name) =>
-        image.Topics.TryGetValue(name, out var topic) && Of(topic) == this ? topic : null;
+        image.Topics.TryGetValue(name, out var topic) && topic.IsOnKafka(topic.Home) && Of(topic) == this ? topic : null;
 }

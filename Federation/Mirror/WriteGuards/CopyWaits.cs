@@ -101,9 +101,9 @@ internal sealed class CopyWaits(IFederationView ledger, Clock clock)
         var image = ledger.Image;
         if (_topics.Count > 0 && !ReferenceEquals(image.Topics, _seen.Topics))
         {
-            foreach (var (name, _, after) in image.TopicsChangedSince(_seen))
+            foreach (var (name, _, _) in image.TopicsChangedSince(_seen))
             {
-                if (after is null || !RpoRules.Applies(after.Configs) || _topics.GetValueOrDefault(name).Term != HomeTerm.Of(after))
+                if (_topics.GetValueOrDefault(name).Term.TopicIn(image, name) is not { } topic || !RpoRules.Applies(topic.Configs))
                 {
                     _topics.Remove(name);
                 }

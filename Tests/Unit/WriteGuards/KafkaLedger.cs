@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Tests.Unit.Control;
 
@@ -7,6 +8,7 @@ namespace Tests.Unit.WriteGuards;
 internal sealed class KafkaLedger : IFederationView
 {
     private readonly FederationLedger _ledger = FederationLedgerTests.TwoRegions();
+    private FederationImage? _moved;
 
     public KafkaLedger()
     {
@@ -17,7 +19,7 @@ internal sealed class KafkaLedger : IFederationView
 
     public event Action? Changed;
 
-    public FederationImage Image => _ledger.Image;
+    public FederationImage Image => _moved ?? _ledger.Image;
 
     public FederatedTopic Orders => Image.Topics["demo.orders"];
 
@@ -29,6 +31,9 @@ internal sealed class KafkaLedger : IFederationView
         Changed?.Invoke();
         return records;
     }
+
+    /// <summary>Changes the topic as the switch of a tenant's move does. No command may follow.</summary>
+    public void MoveHomeToOwnBrokers() => _moved = Image.WithTopic(Orders.WithKafkaReplica(Orders.Home, null));
 
     public IReadOnlyList<FederationRecord> SetRpo(string max, FederationError expected = FederationError.None) =>
         Do(new FederationCommand.SetRpo("demo", "orders", new Dictionary<string, string> { ["rpo.max"] = max }, []), expected);

@@ -60,6 +60,25 @@ public sealed class WriteGuardTests : IHomeLinks, IDisposable
         Assert.Empty(_copies.Findings());
     }
 
+    [Fact]
+    public async Task All_waits_end_when_the_tenant_leaves_Apache_Kafka()
+    {
+        _ledger.SetRpo("0");
+        var late = ConfirmAsync(3);
+        _time.Advance(CopyWaits.LongestWait);
+        Assert.Equal([0], (await late).Waiting);
+        Assert.Single(_copies.Findings());
+        Assert.NotNull(_guard.WhyStalled(_ledger.Orders, 0));
+
+        _ledger.MoveHomeToOwnBrokers();
+        Assert.Empty(_copies.Findings());
+        await Wait.UntilAsync(() =>
+        {
+            _time.Advance(CopyWaits.LongestWait);
+            return _guard.WhyStalled(_ledger.Orders, 0) is null;
+        }, "the partition stays stalled");
+    }
+
     /// <summary>The lease lasts 5 s. It ends while its answer is on the way, or during the write, or is that of a later home.</summary>
     [Theory]
     [InlineData(0, 0, 0, true, true)]

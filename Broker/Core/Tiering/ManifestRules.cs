@@ -42,7 +42,7 @@ public static class ManifestRules
     }
 
     /// <summary>The manifest that agrees with the log. It is the same object if nothing has to change, and null if the leader must wait.</summary>
-    /// <param name="wasTruncated">Whether the log was truncated since this replica last wrote the manifest.</param>
+    /// <param name="wasTruncated">Whether a truncation has removed the manifest's last record from this replica.</param>
     public static RemoteManifest? Reconcile(RemoteManifest manifest, Agreement agreement, ReplicaView log, bool wasTruncated, Now now)
     {
         // A mirror gets the records again through its link. Until then, the store may have their only copy. And a new leader raises its start when it knows what is committed.

@@ -69,6 +69,9 @@ public sealed record ReplicaView
     /// <summary>Rises whenever the log is truncated.</summary>
     public int Truncations { get; init; }
 
+    /// <summary>What truncations have removed, also before the broker started.</summary>
+    internal RemovedRecords Removed { get; init; } = RemovedRecords.None;
+
     /// <summary>The segments of a new <see cref="ManifestPage"/>; null while the cluster may have brokers that read no pages.</summary>
     internal int? PageSegments { get; init; }
 

@@ -71,7 +71,6 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
 
     // Whether that manifest was found to agree with the log. Then the following ones do too.
     private bool _isAgreed;
-    private int _reconciledTruncations;
 
     // The present manifest with a segment that was just uploaded; null if there is none.
     private RemoteManifest? _uploaded;
@@ -202,7 +201,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         _uploaded = null;
         _listAt = _written?.Term == log.Owner.Term ? _listAt : now.Monotonic;
         (_manifest, _version, _isLost, _confirmedAt) = (write.Manifest, version, false, now.Monotonic);
-        (_written, _reconciledTruncations) = ((log.Owner.Term, log.Truncations), log.Truncations);
+        _written = (log.Owner.Term, log.Truncations);
     }
 
     /// <summary>A segment was uploaded and read back.</summary>
@@ -376,7 +375,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
             return new TierAction.RaiseStart(start);
         }
 
-        var next = ManifestRules.Reconcile(_uploaded ?? _manifest, agreement, log, wasTruncated: log.Truncations != _reconciledTruncations, now);
+        var next = ManifestRules.Reconcile(_uploaded ?? _manifest, agreement, log, log.Removed.IncludeEndOf(_manifest), now);
         return next is null || (isOwner && ReferenceEquals(next, _manifest) && next.Owner == log.Owner && next.Topic.IsSameAs(log.Topic)) ? null : Write(next, log);
     }
 

@@ -76,6 +76,7 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
                 Partition.Mirror.NoteRemovedEpochs(log, offset);
             }
 
+            Partition.History.PrepareTruncation(log, offset);
             Log.PrepareTruncation(log, offset);
             remote = offset > Math.Max(Log.StartOffset, remote?.Manifest.StartOffset ?? 0) ? remote : null;
             if (remote is not null)

@@ -75,6 +75,20 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
     public RemoteBase? BaseForTruncation(long offset) => _tier?.FindBase(TruncationAt(offset), takes: true);
 
     /// <summary>
+    /// Stores which records a truncation is about to remove. Throws <see cref="IOException"/> if the disk refuses that. The caller holds
+    /// both locks.
+    /// </summary>
+    public void PrepareTruncation(SegmentedLog log, long offset)
+    {
+        if (Topic.Settings.Remote is not null && log.HasFolder)
+        {
+            var removed = log.Removed.With(log.Epochs.Entries, offset, log.NextOffset);
+            Services.Storage.ReplaceAll(Path.Combine(log.Folder, LogNames.RemovedRecords), removed.ToFile(), durable: true);
+            log.Removed = removed;
+        }
+    }
+
+    /// <summary>
     /// A follower lacks records that its leader has only in the store: empties the disk, and continues where the leader's disk begins. Returns an error until it has.
     /// </summary>
     public ErrorCode SkipTo(BaseRequest request) => _tier?.FindBase(request, takes: true) is { } remote

@@ -36,6 +36,9 @@ internal static class LogNames
     /// <summary>How far a log is compacted. Kafka has one such file for all logs; this one is in the log's folder, and so is deleted with it.</summary>
     public const string CleanerCheckpoint = "cleaner-checkpoint";
 
+    /// <summary>What truncations have removed from a tiered log. Kafka has no such file, and ignores it.</summary>
+    public const string RemovedRecords = "removed-records";
+
     private const int OffsetDigits = 20;
     private const int MaxFileNameBytes = 255;
 

@@ -1,5 +1,6 @@
 using Broker.Core.Append;
 using Broker.Core.Metadata;
+using Broker.Core.Tiering;
 using Microsoft.Extensions.Logging;
 
 namespace Broker.Node.Storage;
@@ -58,6 +59,11 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
             epochs.Clear();
             WalkFrom(log, log.Segments[0].BaseOffset, settings, (ref BatchWalk walk) => epochs.Assign(walk.Header.PartitionLeaderEpoch, walk.Header.BaseOffset));
             epochsChanged = true;
+        }
+
+        if (files.Any(static stored => stored.Name == LogNames.RemovedRecords))
+        {
+            log.Removed = RemovedRecords.Read(storage.TryReadAll(Path.Combine(folder, LogNames.RemovedRecords)));
         }
 
         log.History = RemoteHistory.Load(storage, folder, settings);

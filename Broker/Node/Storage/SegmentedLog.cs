@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
+using Broker.Core.Tiering;
 using Protocol.Wire.Records;
 
 namespace Broker.Node.Storage;
@@ -77,6 +78,9 @@ internal sealed class SegmentedLog
 
     /// <summary>Null unless the log may have records that are only in the object store. Set it before the segments with these records are removed.</summary>
     public RemoteHistory? History { get => _history; set => _history = value; }
+
+    /// <summary>What truncations have removed while the log was tiered.</summary>
+    public RemovedRecords Removed { get; set; } = RemovedRecords.None;
 
     /// <summary>How far the log is compacted.</summary>
     public CleanerCheckpointFile Cleaned { get; }

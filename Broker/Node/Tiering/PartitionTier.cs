@@ -369,6 +369,7 @@ internal sealed class PartitionTier
                 IsRestored = _isRestored,
                 IsUnchanged = log.NextOffset == Partition.Log.OpenedEnd,
                 Truncations = Partition.Log.Truncations,
+                Removed = log.Removed,
                 PageSegments = Services.PageSegments(),
             };
         }

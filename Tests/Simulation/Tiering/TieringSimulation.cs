@@ -194,19 +194,18 @@ internal sealed class TieringSimulation : SimulatedWorld
 
     private void CheckAll()
     {
+        // A truncation within the history needs the manifest.
+        if (_faults.IsCutting)
+        {
+            SkipToManifestCheck();
+        }
+
         Await("S4", () => !_faults.IsCutting && Controller.Leader is { Partition.IsCaughtUp: true } && !_faults.MayLoseRecords, "no leader accepts writes");
 
         // A mirror whose store has records after its end leaves them there until its link brings records with their offsets.
         Await("S4", () => Controller.Topic.Mirror is null || !(Manifest?.EndOffset > Truth.End), "the mirror does not reach the end of its store");
         _produces = false;
-
-        // Only then does an idle leader notice a damaged manifest.
-        RunUntil(NowMs + 1_000);
-        if (Manifest is null)
-        {
-            Time.Skip(TimeSpan.FromMinutes(15));
-        }
-
+        SkipToManifestCheck();
         foreach (var broker in Brokers)
         {
             Await("S4", () => Controller.State.InSync.Count == Brokers.Length, "a replica does not join the ISR");
@@ -227,6 +226,16 @@ internal sealed class TieringSimulation : SimulatedWorld
         Invariant.Require("S5", isPaged, $"the root has segments that fill a page. {this}");
         DeleteTopic();
         Invariant.Require("S1", Errors.First is null, $"a broker has logged an error: {Errors.First}");
+    }
+
+    /// <summary>Only then does an idle leader notice a damaged manifest.</summary>
+    private void SkipToManifestCheck()
+    {
+        RunUntil(NowMs + 1_000);
+        if (Manifest is null)
+        {
+            Time.Skip(TimeSpan.FromMinutes(15));
+        }
     }
 
     private void ReadAll(Partition leader)

@@ -12,8 +12,23 @@ public static class ManifestRules
     /// Whether the log continues after the manifest's records, because the disk has come back empty or old. Records that a failover has removed must not return in this way.
     /// So a home does it only if it has no log at all, or wrote the manifest as the same home; a mirror only in a restore, and not after a truncation.
     /// </summary>
-    public static bool Adopts(RemoteManifest manifest, Agreement agreement, ReplicaView log) =>
-        agreement.Kind == AgreementKind.Ahead && (log.Owner.IsHome ? log.IsUnchanged && (log.IsNew || IsSameHome(manifest, log)) : log.IsRestored && log.Truncations == 0);
+    public static bool Adopts(RemoteManifest manifest, Agreement agreement, ReplicaView log)
+    {
+        if (agreement.Kind != AgreementKind.Ahead)
+        {
+            return false;
+        }
+
+        if (!log.Owner.IsHome)
+        {
+            return log.IsRestored && log.Truncations == 0;
+        }
+
+        // A home that has accepted records since must keep them, also if it restarts before it has written the manifest.
+        var storedEpoch = Math.Max(manifest.Owner.Term.LeaderEpoch, manifest.EpochAt(manifest.EndOffset));
+        var hasNewerRecords = !log.IsUnchanged || log.EpochAt(log.End - 1) > storedEpoch;
+        return !hasNewerRecords && (log.IsNew || IsSameHome(manifest, log));
+    }
 
     /// <summary>Why the leader must leave the manifest as it is, in words for operators; null if it need not.</summary>
     /// <param name="isLost">Whether the manifest is damaged or missing.</param>

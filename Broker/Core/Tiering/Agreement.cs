@@ -64,7 +64,8 @@ public readonly record struct Agreement(AgreementKind Kind, long VerifiedEnd, lo
         return manifest.EndOffset >= log.LocalStart && (epoch == own || mayLackIt);
     }
 
-    private static long? FirstOtherEpoch(RemoteManifest manifest, ReplicaView log, long from, long to) =>
+    /// <summary>The first offset of a range at which the two have different leader epochs; null if there is none.</summary>
+    internal static long? FirstOtherEpoch(RemoteManifest manifest, ReplicaView log, long from, long to) =>
         manifest.Epochs.Concat(log.Epochs).Select(static entry => entry.StartOffset).Append(from)
             .Where(offset => offset >= from && offset < to && manifest.EpochAt(offset) != log.EpochAt(offset)).Cast<long?>().Min();
 

@@ -44,6 +44,12 @@ public abstract record TierAction
     /// <summary>Raise the log start offset.</summary>
     public sealed record RaiseStart(long Offset) : TierAction;
 
+    /// <summary>
+    /// Copy a mirror's local records to a folder, and begin to truncate all replicas at an offset in their history. Do not wait for the
+    /// truncation: it needs a <see cref="Prepare"/>.
+    /// </summary>
+    internal sealed record Truncate(long Offset) : TierAction;
+
     /// <summary>Ask the controller for a higher leader epoch. It refuses if this broker does not lead any more.</summary>
     public sealed record RaiseEpoch(int AtLeast) : TierAction;
 

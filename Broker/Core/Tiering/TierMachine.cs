@@ -57,6 +57,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
 
     private readonly Prng _random = new(seed);
     private readonly SegmentRepairs _repairs = new();
+    private readonly ReplacedHistory _replaced = new(interval);
     private readonly List<SegmentName> _unreferenced = [];
     private readonly List<SegmentName> _unreferencedPages = [];
     private RemoteManifest _manifest = RemoteManifest.Empty(id);
@@ -221,6 +222,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
             Damaged(incomplete.Name, now);
         }
 
+        _replaced.Listed(_manifest, log, objects);
         _mustLoad |= !keys.Contains(RemoteKeys.Manifest(id));
         _listAt = now.Monotonic + ListInterval;
         (_checkedUntil, _isCheckWanted) = (_isCheckWanted ? now.Monotonic + FreshFor : _checkedUntil, false);
@@ -340,7 +342,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         (var wanted, _wanted) = (_wanted, null);
         var isPossible = wanted is not null && wanted.LeaderEpoch == log.Owner.Term.LeaderEpoch && !_isLost && (wanted.EpochBefore is { } epoch
             ? wanted.Offset > _manifest.StartOffset && wanted.Offset <= _manifest.EndOffset && Math.Max(0, _manifest.EpochAt(wanted.Offset - 1)) == epoch
-            : !log.IsLeader || agreement.Kind != AgreementKind.LacksHistory);
+            : !log.IsLeader || agreement.Kind != AgreementKind.LacksHistory || wanted.Offset <= ReplacedHistory.OffsetOf(_manifest, log));
 
         // A follower may remove more than it has to: its leader has the records.
         return isPossible ? new(wanted!, _manifest, Math.Min(wanted!.Offset, _manifest.EndOffset)) : null;
@@ -373,6 +375,11 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         if (Math.Min(ManifestRules.StartOf(_manifest, agreement, log), log.HighWatermark) is var start && start > log.Start)
         {
             return new TierAction.RaiseStart(start);
+        }
+
+        if (_replaced.Decide(_manifest, log, now, out var instead))
+        {
+            return instead;
         }
 
         var next = ManifestRules.Reconcile(_uploaded ?? _manifest, agreement, log, log.Removed.IncludeEndOf(_manifest), now);

@@ -15,6 +15,9 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
 {
     private volatile PartitionTier? _tier;
 
+    // The log's truncations and end offset at the last CopyLocalRecords. Guarded by the lock.
+    private (int Truncations, long End)? _copied;
+
     /// <summary>Null unless the topic is tiered, this broker has a replica, and it has a store.</summary>
     public PartitionTier? Tier => _tier;
 
@@ -211,6 +214,35 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
 
             Services.Storage.SyncDirectory(log.Folder);
             Partition.Transactions.StoreAborted();
+        }
+    }
+
+    /// <summary>
+    /// Before a truncation that no fork precedes: copies the local records to a folder, once. Returns false if the log has changed since
+    /// the view. Throws <see cref="IOException"/>.
+    /// </summary>
+    public bool CopyLocalRecords(ReplicaView view)
+    {
+        lock (Log.FlushGate)
+        {
+            lock (Log.Gate)
+            {
+                var state = (view.Truncations, view.End);
+                if (Log.Current is not { } log || !Log.IsUsable || (Log.Truncations, log.NextOffset) != state)
+                {
+                    return false;
+                }
+
+                if (log.NextOffset > log.LocalStart && _copied != state)
+                {
+                    var folder = Services.Kept.Keep(log, log.LocalStart, Topic.Settings.IndexIntervalBytes);
+                    Services.Options.Logger.LogWarning(
+                        "{Partition}: the disk is from before a truncation. Its local records are kept in {Folder}", Name, folder);
+                    _copied = state;
+                }
+
+                return true;
+            }
         }
     }
 

@@ -237,6 +237,9 @@ internal sealed class PartitionTier
                 Require(Partition.Retention.RaiseLogStartTo(raise.Offset, () => Partition.Log.Truncations == view.Truncations).Error);
                 Partition.DeleteOldSegments();
                 break;
+            case TierAction.Truncate truncate when Partition.History.CopyLocalRecords(view):
+                Services.BeginTruncation(Partition, truncate.Offset);
+                break;
             case TierAction.RaiseEpoch raise:
                 await Services.RaiseEpoch(Partition, raise.AtLeast).ConfigureAwait(false);
                 break;

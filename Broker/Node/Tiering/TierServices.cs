@@ -17,6 +17,9 @@ internal sealed record TierServices(IObjectStore Store, RemoteCache Cache, Buffe
     /// <inheritdoc cref="TieringOptions.ReadElsewhere"/>
     public OtherRegionReader? ReadElsewhere { get; init; }
 
+    /// <summary>Begins to truncate all replicas of a mirror that this broker leads at an offset. It must not block.</summary>
+    public Action<Partition, long> BeginTruncation { get; init; } = static (_, _) => { };
+
     /// <summary>Returns a number that no other call in the cluster returns.</summary>
     public Func<ulong> NextSeed { get; init; } = static () => (ulong)Random.Shared.NextInt64();
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Broker.Core.Metadata;
 using Broker.Core.Tiering;
+using Broker.Node.Apis;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
 using Broker.Stores;
@@ -24,6 +25,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     private readonly StoreUpkeep? _upkeep;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Task, bool> _running = new();
+    private readonly ConcurrentDictionary<Partition, bool> _truncating = new();
     private readonly SemaphoreSlim _transfers;
     private readonly SemaphoreSlim _actions = new(ActionsAtOnce);
     private readonly Lock _rateLock = new();
@@ -47,6 +49,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
         {
             Interval = TimeSpan.FromMilliseconds(Math.Clamp(intervalMs, 50, 3_600_000)),
             ReadElsewhere = tiering.ReadElsewhere,
+            BeginTruncation = BeginTruncation,
             Counters = counters,
             PageSegments = () => metadata.Image.HasManifestPages ? tiering.PageSegments : null,
         };
@@ -215,8 +218,35 @@ internal sealed partial class TieredStorage : IAsyncDisposable
         }
     }
 
+    private void BeginTruncation(Partition partition, long offset)
+    {
+        if (partition.Topic.Mirror is { } mirror && _truncating.TryAdd(partition, true))
+        {
+            Run(_ => TruncateAsync(partition, offset, mirror.FencingEpoch));
+        }
+    }
+
+    private async Task TruncateAsync(Partition partition, long offset, long fencingEpoch)
+    {
+        try
+        {
+            var cuts = new MirrorCuts(_metadata, _partitions());
+            if (await cuts.RemoveAsync(partition, offset, fencingEpoch).ConfigureAwait(false) is { } refused)
+            {
+                LogNotTruncated(_options.Logger, partition.Name.ToString(), offset, refused.ErrorMessage ?? $"{refused.Error}");
+            }
+        }
+        finally
+        {
+            _truncating.TryRemove(partition, out _);
+        }
+    }
+
     private async Task RaiseEpochAsync(Partition partition, int atLeast) => await _metadata.ExecuteAsync(new ClusterCommand.RaiseLeaderEpochs(
         _options.NodeId, _metadata.Image.Brokers.GetValueOrDefault(_options.NodeId)?.BrokerEpoch ?? -1, [new(partition.Topic.Id, partition.Index, atLeast)])).ConfigureAwait(false);
+
+    [LoggerMessage(LogLevel.Warning, "{Partition} could not be truncated at offset {Offset}, and this is tried again: {Reason}")]
+    private static partial void LogNotTruncated(ILogger logger, string partition, long offset, string reason);
 
     [LoggerMessage(LogLevel.Error, "Tiered storage of {Partition} has failed unexpectedly, and is tried again")]
     private static partial void LogUnexpected(ILogger logger, Exception failure, string partition);

@@ -38,10 +38,14 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which planned moves record the transactions for which they wait.</summary>
     public const int Guarantees = 16;
 
-    public int Level => Guarantees;
+    /// <summary>The first feature level with the records that <see cref="FederationRecord.NeedsSafeDefaults"/> marks.</summary>
+    public const int SafeDefaults = 17;
+
+    public int Level => SafeDefaults;
 
     public int LevelOf(FederationRecord record) => record switch
     {
+        { NeedsSafeDefaults: true } => SafeDefaults,
         { NeedsGuards: true } => Guarantees,
         FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
         FederationRecord.ClusterLostData or FederationRecord.ForkMissing => Repairs,

@@ -15,6 +15,9 @@ public abstract partial record FederationRecord
     /// <summary>See <see cref="WriteGuards.GuardRules.Mark"/>. It only decides the feature level, and is not stored.</summary>
     internal bool NeedsGuards { get; init; }
 
+    /// <summary>Whether a process of release d0d43aa would refuse or misread this record. It only decides the feature level, and is not stored.</summary>
+    internal virtual bool NeedsSafeDefaults => false;
+
     /// <summary>A region has its slot: the high bits of its producer ids.</summary>
     public sealed record RegionJoined(string Region, int Slot) : FederationRecord;
 

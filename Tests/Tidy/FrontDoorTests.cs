@@ -12,10 +12,10 @@ public partial class FrontDoorTests
     public void Both_scripts_start_the_same_program_for_a_command()
     {
         var shell = ShellCase().Matches(Repository.Read("fed"))
-            .SelectMany(match => match.Groups["commands"].Value.Split(" | ").Select(command => $"{command}: {match.Groups["project"].Value} {match.Groups["name"].Value}"));
-        var text = Repository.Read("fed.cmd");
-        var projects = WindowsProject().Matches(text).ToDictionary(match => match.Groups["command"].Value, match => match.Groups["project"].Value.Replace('\\', '/'));
-        var windows = WindowsName().Matches(text).Select(match => $"{match.Groups["command"].Value}: {projects[match.Groups["command"].Value]} {match.Groups["name"].Value}");
+            .SelectMany(match => match.Groups["commands"].Value.Split(" | ").Select(command => $"{command}: {match.Groups["name"].Value}"));
+        var windows = WindowsName().Matches(Repository.Read("fed.cmd"))
+            .Select(match => $"{match.Groups["command"].Value}: {match.Groups["name"].Value}");
+        Assert.NotEmpty(windows);
         Assert.Equal(shell.Order(StringComparer.Ordinal), windows.Order(StringComparer.Ordinal));
     }
 
@@ -53,12 +53,9 @@ public partial class FrontDoorTests
         }
     }
 
-    [GeneratedRegex(@"^  (?<commands>[a-z]+( \| [a-z]+)*)\) project=(?<project>\S+) name=(?<name>\S+)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^  (?<commands>[a-z]+( \| [a-z]+)*)\) name=(?<name>\S+)", RegexOptions.Multiline)]
     private static partial Regex ShellCase();
 
     [GeneratedRegex("if \"%~1\"==\"(?<command>[a-z]+)\" set \"name=(?<name>[^\"]+)\"")]
     private static partial Regex WindowsName();
-
-    [GeneratedRegex("if \"%~1\"==\"(?<command>[a-z]+)\" set \"project=(?<project>[^\"]+)\"")]
-    private static partial Regex WindowsProject();
 }

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.IO.Pipelines;
 using Federation.Bridge.Sessions;
 using Grpc.AspNetCore.Server;
 using Grpc.Net.Compression;
@@ -11,6 +12,7 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -29,6 +31,7 @@ internal sealed class GrpcServer(WebApplication app) : IAsyncDisposable
     private const int StreamWindowBytes = 1024 * 1024;
 
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(30);
     private static readonly PathString ServicePath = "/" + RecordService.Descriptor.FullName;
 
@@ -95,12 +98,13 @@ internal sealed class GrpcServer(WebApplication app) : IAsyncDisposable
     private static async Task AdmitAsync(HttpContext context, RequestDelegate next, BridgeServices services)
     {
         var (connection, header) = (context.Connection, context.Request.Headers[ForwardedFor.Header]);
+        var requests = context.Request.BodyReader;
         connection.RemoteIpAddress = ForwardedFor.ClientOf(connection.RemoteIpAddress, header, services.Options.Grpc!.ProxyNetworks);
         try
         {
             using var session = await services.Sessions.EnterAsync(services.Entrance.CallerOf(context, Caller.Grpc)).ConfigureAwait(false);
             using var open = session.OpenCall(bodyBytes: 0);
-            using var body = new CountedBody(context.Request.BodyReader, session);
+            using var body = new CountedBody(requests, session);
             context.Features.Set(session);
             context.Features.Set(body);
             context.Features.Set<IRequestBodyPipeFeature>(body);
@@ -111,6 +115,22 @@ internal sealed class GrpcServer(WebApplication app) : IAsyncDisposable
             services.Metrics.Answered(Caller.Grpc, e.Problem);
             GrpcErrors.Refuse(context.Response, e.Problem);
         }
+
+        await EndAsync(context, requests, services.Stopping).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Sends the call's status, and waits for the client to end its side. Otherwise Kestrel would reset the stream at once, and a .NET
+    /// client that is just writing would report `Cancelled` instead of the status.
+    /// </summary>
+    private static async Task EndAsync(HttpContext context, PipeReader requests, CancellationToken stopping)
+    {
+        // A client that sends nothing more would otherwise lose its whole connection.
+        context.Features.GetRequiredFeature<IHttpMinRequestBodyDataRateFeature>().MinDataRate = null;
+        await context.Response.CompleteAsync().ConfigureAwait(false);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        timeout.CancelAfter(EndTimeout);
+        await requests.CopyToAsync(Stream.Null, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>The library's own provider would decompress a message to any size before it checks the limit.</summary>

@@ -21,10 +21,11 @@ public static class ClientConfigs
         var addresses = Array.ConvertAll(regions, region => c.Bootstrap.GetValueOrDefault(region));
         if (!addresses.Contains(bootstrap) || addresses.Contains(null))
         {
-            return With(kind, Connection(kind, c, bootstrap, caFile), clientId);
+            return With(kind, Connection(kind, c, bootstrap, caFile), clientId) + Lines(ProducerSettings.Of(kind));
         }
 
-        var settings = With(kind, Connection(kind, c, string.Join(',', addresses), caFile), [.. clientId, .. StandbySettings.Of(kind)]);
+        var settings = With(kind, Connection(kind, c, string.Join(',', addresses), caFile), [.. clientId, .. StandbySettings.Of(kind)])
+            + Lines([.. ProducerSettings.Of(kind), .. StandbySettings.OfProducer(kind)]);
         var urls = string.Join(',', regions.Select(region => c.Registries?.GetValueOrDefault(region)).OfType<string>());
         var registry = urls.Length > 0 ? Registry(kind, c, urls) + StandbySettings.OfRegistry(kind) : "list the URLs of both regions";
         return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + settings
@@ -38,6 +39,8 @@ public static class ClientConfigs
     /// <summary>A comment in the configuration's language, as a line.</summary>
     public static string Comment(string kind, string text) =>
         $"{(kind is "java" or "librdkafka" or "python" or "kafka-python" ? "#" : "//")} {text}\n";
+
+    private static string Lines(string[] lines) => string.Concat(lines.Select(static line => $"{line}\n"));
 
     private static string With(string kind, string connection, string[] settings)
     {

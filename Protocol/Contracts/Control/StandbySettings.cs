@@ -2,7 +2,7 @@ namespace Protocol.Contracts.Control;
 
 /// <summary>
 /// The settings with which a client notices a lost region within seconds. Only single attempts get shorter timeouts. A throttled request,
-/// or one that waits for rpo.max, may therefore be sent again, so producers are idempotent and keep retrying for minutes. Pure.
+/// or one that waits for rpo.max, may therefore be sent again, so producers keep retrying for minutes. Pure.
 /// </summary>
 internal static class StandbySettings
 {
@@ -16,10 +16,10 @@ internal static class StandbySettings
         "java" =>
         [
             "request.timeout.ms=5000", "socket.connection.setup.timeout.ms=2000", "socket.connection.setup.timeout.max.ms=3000",
-            "reconnect.backoff.ms=5000", "reconnect.backoff.max.ms=5000", "enable.idempotence=true", "delivery.timeout.ms=300000",
+            "reconnect.backoff.ms=5000", "reconnect.backoff.max.ms=5000", "delivery.timeout.ms=300000",
             "# Kafka Streams: also set admin.default.api.timeout.ms=10000",
         ],
-        "librdkafka" => ["socket.timeout.ms=5000", "socket.connection.setup.timeout.ms=3000", "enable.idempotence=true", $"# {Session}"],
+        "librdkafka" => ["socket.timeout.ms=5000", "socket.connection.setup.timeout.ms=3000", $"# {Session}"],
         "dotnet" => [.. Librdkafka(static (name, value) => $"config.Set(\"{name}\", \"{value}\");"), $"// {Session}"],
         "python" => [.. Librdkafka(static (name, value) => $"config[\"{name}\"] = \"{value}\""), $"# {Session}"],
 
@@ -30,10 +30,8 @@ internal static class StandbySettings
             "import socket",
             "if hasattr(socket, \"TCP_USER_TIMEOUT\"):  # otherwise an attempt to connect can take minutes",
             "    config[\"socket_options\"] = [(socket.SOL_TCP, socket.TCP_NODELAY, 1), (socket.SOL_TCP, socket.TCP_USER_TIMEOUT, 3000)]",
-            "# for KafkaProducer, since version 2.2",
-            "producer_config = dict(config, request_timeout_ms=5000, enable_idempotence=True, acks=\"all\", delivery_timeout_ms=300000)",
         ],
-        "kafkajs" => ["  requestTimeout: 12000, // and `idempotent: true` in kafka.producer()"],
+        "kafkajs" => ["  requestTimeout: 12000,"],
 
         // The timeout of a write or a fetch is the overhead plus the request's own wait.
         "go" =>
@@ -46,13 +44,16 @@ internal static class StandbySettings
         _ =>
         [
             "config.Net.DialTimeout, config.Net.ReadTimeout, config.Net.WriteTimeout = 2*time.Second, 12*time.Second, 12*time.Second",
-            "config.Producer.Idempotent, config.Producer.RequiredAcks, config.Net.MaxOpenRequests = true, sarama.WaitForAll, 1",
             "config.Producer.Retry.Max, config.Producer.Retry.Backoff = 1200, 250*time.Millisecond",
             "config.Metadata.Retry.Max = 100 // a record fails when these run out",
             "config.Consumer.Group.Heartbeat.Interval = time.Second",
             "config.Consumer.Group.Rebalance.Retry.Backoff = 250 * time.Millisecond",
         ],
     };
+
+    /// <summary>The lines that follow <see cref="ProducerSettings"/>.</summary>
+    public static string[] OfProducer(string kind) =>
+        kind == "kafka-python" ? ["producer_config.update(request_timeout_ms=5000, delivery_timeout_ms=300000)"] : [];
 
     /// <summary>What follows <see cref="ClientConfigs.Registry"/>. These clients try their next address only after a timeout.</summary>
     public static string OfRegistry(string kind) => kind switch

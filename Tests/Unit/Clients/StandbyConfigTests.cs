@@ -17,12 +17,12 @@ public sealed class StandbyConfigTests
 
     [Theory]
     [InlineData("java", "=eu:1,us:1\n", "\nrequest.timeout.ms=5000\n")]
-    [InlineData("librdkafka", "=eu:1,us:1\n", "\nenable.idempotence=true\n")]
+    [InlineData("librdkafka", "=eu:1,us:1\n", "\nsocket.timeout.ms=5000\n")]
     [InlineData("java", "=eu:1,us:1\n", "\nreconnect.backoff.ms=5000\n")]
     [InlineData("dotnet", "\"eu:1,us:1\"", "};\nconfig.Set(\"socket.timeout.ms\", ")]
     [InlineData("python", "\"eu:1,us:1\"", "}\nconfig[\"socket.timeout.ms\"] = ")]
     [InlineData("kafka-python", "\"eu:1,us:1\"", "}\nconfig.update(request_timeout_ms=")]
-    [InlineData("kafkajs", "['eu:1', 'us:1']", "kafka.producer()\n});\n")]
+    [InlineData("kafkajs", "['eu:1', 'us:1']", "requestTimeout: 12000,\n});\n")]
     [InlineData("go", "(\"eu:1\", \"us:1\")", "kgo.MetadataMinAge(time.Second),\n)\n")]
     [InlineData("sarama", "{\"eu:1\", \"us:1\"}", "\nconfig.Producer.Retry.Max")]
     public void Both_regions_and_the_timeouts_are_printed_only_for_the_regions_of_the_rule(string kind, string addresses, string setting)
@@ -37,6 +37,18 @@ public sealed class StandbyConfigTests
         Assert.Matches("[=,]zone=az1($|[,\"'])", Assert.Single(zoned.Except(text.Split('\n'))));
         Assert.Equal(ClientConfigs.Write(kind, Plain, "ap:1", "ca.pem"), ClientConfigs.Write(kind, credential, "ap:1", "ca.pem"));
     }
+
+    [Theory]
+    [InlineData("java", "\nenable.idempotence=true\n")]
+    [InlineData("librdkafka", "\nenable.idempotence=true\n")]
+    [InlineData("dotnet", "\nconfig.Set(\"enable.idempotence\", \"true\");\n")]
+    [InlineData("python", "\nconfig[\"enable.idempotence\"] = \"true\"\n")]
+    [InlineData("kafka-python", "\nproducer_config = dict(config, enable_idempotence=True, acks=\"all\")\n")]
+    [InlineData("kafkajs", "});\nconst producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1,")]
+    [InlineData("sarama", "\nconfig.Producer.Idempotent, config.Producer.RequiredAcks, config.Net.MaxOpenRequests = true,")]
+    public void Producers_are_idempotent_with_and_without_a_standby(string kind, string setting) => Assert.All(
+        [Plain, Plain with { Standby = new("eu", "us") }],
+        credential => Assert.Contains(setting, ClientConfigs.Write(kind, credential, "eu:1", "ca.pem"), StringComparison.Ordinal));
 
     [Fact]
     public void The_option_replaces_the_standby_of_the_file()

@@ -58,7 +58,6 @@ internal static class PastedConfig
         var use = $$"""
 
             (async () => {
-              const producer = kafka.producer();
               await producer.connect();
               await producer.send({ topic: '{{topic}}', messages: [{ value: 'x' }] });
               console.log('acknowledged');

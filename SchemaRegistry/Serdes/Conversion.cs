@@ -22,8 +22,11 @@ internal sealed class Conversion(int inputBytes, ConversionBudget? budget = null
     /// <summary>The number of objects and arrays around the current value.</summary>
     public int Depth => _path.Count;
 
-    /// <summary>Null if the value may be in Avro's own notation.</summary>
-    public PlainNotation? Notation { get; set; }
+    /// <summary>Null if the sender has not named it.</summary>
+    public InputNotation? Notation { get; set; }
+
+    /// <summary>The notation, if it is JSON as people write it; otherwise null.</summary>
+    public InputNotation? Plain => Notation == InputNotation.Avro ? null : Notation;
 
     /// <summary>Converts a JSON value.</summary>
     public static byte[] Run(JsonElement json, ConversionBudget? budget, Func<Conversion, byte[]> convert)

@@ -86,8 +86,8 @@ public sealed class RecordSchema
         SerializeFrom(notation: null, json, message, budget);
 
     /// <summary>Like <see cref="Serialize"/>, for input whose notation is known.</summary>
-    /// <param name="notation">Null if the JSON may be in Avro's own notation.</param>
-    public byte[] SerializeFrom(PlainNotation? notation, JsonElement json, string? message = null, ConversionBudget? budget = null) =>
+    /// <param name="notation">Null if it is not known. Then a value that the notations read differently is an error.</param>
+    public byte[] SerializeFrom(InputNotation? notation, JsonElement json, string? message = null, ConversionBudget? budget = null) =>
         Conversion.Run(json, budget, at =>
         {
             if (Encrypts)

@@ -19,7 +19,11 @@ public sealed record V2Record(JsonElement? Key = null, JsonElement? Value = null
 public sealed record V2Header(string Key, string? Value = null);
 
 /// <summary>A produce request of the API v2.</summary>
-public sealed record V2Request(IReadOnlyList<V2Record> Records, string? KeySchema = null, int? KeySchemaId = null, string? ValueSchema = null, int? ValueSchemaId = null);
+public sealed record V2Request(IReadOnlyList<V2Record> Records, string? KeySchema = null, int? KeySchemaId = null, string? ValueSchema = null, int? ValueSchemaId = null)
+{
+    /// <summary>PLAIN: a string for an Avro decimal has its digits. AVRO: it has its bytes.</summary>
+    public string? Notation { get; init; }
+}
 
 /// <summary>Where a record is stored, or why it is not.</summary>
 public sealed record OffsetAnswer(int? Partition, long? Offset, int? ErrorCode, string? Error);
@@ -32,7 +36,7 @@ public sealed record V3Data(
     string? Type = null, JsonElement? Data = null, string? Schema = null, int? SchemaId = null, int? SchemaVersion = null,
     string? Subject = null, string? SubjectNameStrategy = null)
 {
-    /// <summary>PLAIN: a string for an Avro decimal has its digits, not its bytes. TEXT: also, the data is typed text.</summary>
+    /// <summary>PLAIN: a string for an Avro decimal has its digits. AVRO: it has its bytes. TEXT: as PLAIN, for typed text.</summary>
     public string? Notation { get; init; }
 }
 

@@ -105,7 +105,7 @@ internal static class JsonInput
 
     /// <summary>A key or a value with a schema, as it is stored.</summary>
     public static byte[] Serialize(
-        JsonElement json, string name, RecordSchema schema, ConversionBudget budget, PlainNotation? notation = null)
+        JsonElement json, string name, RecordSchema schema, ConversionBudget budget, InputNotation? notation)
     {
         try
         {
@@ -116,6 +116,14 @@ internal static class JsonInput
             throw ProblemKind.Invalid.Error($"{name} does not match schema {schema.Id}: {e.Message}");
         }
     }
+
+    /// <summary>The notation that a request names in capitals; null if it names none.</summary>
+    public static InputNotation? NotationOf(string? name) => name switch
+    {
+        null => null,
+        "AVRO" => InputNotation.Avro,
+        _ => InputNotation.Plain("send it to the REST API with the notation AVRO"),
+    };
 
     /// <summary>A list of headers whose values are in base64.</summary>
     /// <param name="nameField">The field that has a header's name.</param>

@@ -40,14 +40,15 @@ internal static class V2Produce
 
         using var body = await RequestBody.ReadAsync(call).ConfigureAwait(false);
         using var document = await call.ParseAsync(body.Bytes, recordDepth: 2).ConfigureAwait(false);
-        var (records, key, value) = ReadEnvelope(document.Root);
+        var (records, key, value, notation) = ReadEnvelope(document.Root);
         var keySchema = await key.FindAsync(call, format).ConfigureAwait(false);
         var valueSchema = await value.FindAsync(call, format).ConfigureAwait(false);
         using var list = new RecordList(call.Session.NewAllowance(), body.Bytes.Length);
         using var binary = format.IsBinary ? new Base64Buffer(body.Bytes.Length) : null;
         var partition = call.Partition;
         Func<JsonElement, string, ReadOnlyMemory<byte>?> convert = binary is not null ? binary.Decode
-            : (json, name) => OutgoingRecord.BytesOf(format.Convert(json, name, name == "key" ? keySchema : valueSchema, call.Conversions.Budget));
+            : (json, name) => OutgoingRecord.BytesOf(
+                format.Convert(json, name, name == "key" ? keySchema : valueSchema, call.Conversions.Budget, notation));
         foreach (var record in document.Records(records))
         {
             using var turn = await call.TakeTurnAsync(format.Schemas is not null).ConfigureAwait(false);
@@ -90,9 +91,10 @@ internal static class V2Produce
         await call.EndAsync().ConfigureAwait(false);
     }
 
-    private static (JsonElement Records, SchemaChoice Key, SchemaChoice Value) ReadEnvelope(JsonElement json)
+    private static (JsonElement Records, SchemaChoice Key, SchemaChoice Value, InputNotation? Notation) ReadEnvelope(JsonElement json)
     {
         var (records, key, value) = (default(JsonElement), new SchemaChoice("key"), new SchemaChoice("value"));
+        string? notation = null;
         foreach (var (name, member) in JsonInput.Members(json, "the body"))
         {
             switch (name)
@@ -112,13 +114,18 @@ internal static class V2Produce
                 case "value_schema_id":
                     value = value with { Id = JsonInput.Int32(member, name) };
                     break;
+                case "notation":
+                    notation = JsonInput.Text(member, name)?.ToUpperInvariant();
+                    notation = notation is null or "AVRO" or "PLAIN" ? notation : throw JsonInput.Expected(name, "AVRO or PLAIN", member);
+                    break;
                 default:
-                    throw JsonInput.Unknown(name, "records, key_schema, key_schema_id, value_schema and value_schema_id", Unprocessable);
+                    throw JsonInput.Unknown(
+                        name, "records, key_schema, key_schema_id, value_schema, value_schema_id and notation", Unprocessable);
             }
         }
 
         Write.CheckCount(JsonInput.IsMissing(records) ? 0 : records.ValueKind == JsonValueKind.Array ? records.GetArrayLength() : throw JsonInput.Expected("records", "an array", records));
-        return (records, key, value);
+        return (records, key, value, JsonInput.NotationOf(notation));
     }
 
     private static OutgoingRecord ReadRecord(JsonElement json, int? partition, Func<JsonElement, string, ReadOnlyMemory<byte>?> convert)
@@ -155,8 +162,8 @@ internal static class V2Produce
     /// <param name="Schemas">Null for a format without schemas.</param>
     private sealed record Format(bool IsBinary = false, SchemaType? Schemas = null)
     {
-        public byte[]? Convert(JsonElement json, string name, RecordSchema? schema, ConversionBudget budget) =>
-            schema is not null && !JsonInput.IsMissing(json) ? JsonInput.Serialize(json, name, schema, budget)
+        public byte[]? Convert(JsonElement json, string name, RecordSchema? schema, ConversionBudget budget, InputNotation? notation) =>
+            schema is not null && !JsonInput.IsMissing(json) ? JsonInput.Serialize(json, name, schema, budget, notation)
             : Schemas is not null && !JsonInput.IsMissing(json)
                 ? throw ProblemKind.Invalid.Error($"it has a {name}, but the request has neither {name}_schema nor {name}_schema_id", name == "key" ? 42201 : 42202)
             : JsonInput.Serialize(json, name);

@@ -49,7 +49,7 @@ internal sealed record V3Payload(string Part)
         {
             var (schema, subject, version) = await payload.FindSchemaAsync(call).ConfigureAwait(false);
             using var turn = await call.TakeTurnAsync(hasSchemas: true).ConfigureAwait(false);
-            var notation = payload.Notation is null ? null : new PlainNotation("send it to the REST API without a notation");
+            var notation = JsonInput.NotationOf(payload.Notation);
             var bytes = JsonInput.IsMissing(payload.Data) ? null
                 : JsonInput.Serialize(payload.DataFor(schema), $"{part}.data", schema, call.Conversions.Budget, notation);
             return (bytes, bytes is null ? null : new(schema.Type == SchemaType.Json ? "JSONSCHEMA" : schema.Type.Name(), bytes.Length, subject, schema.Id, version));
@@ -91,7 +91,7 @@ internal sealed record V3Payload(string Part)
         { Type: not (null or "BINARY" or "STRING" or "JSON" or "AVRO" or "PROTOBUF" or "JSONSCHEMA") } =>
             $"has the type {Problem.Quote(Type!)}; possible are BINARY, STRING, JSON, AVRO, PROTOBUF and JSONSCHEMA",
         { Strategy: not (null or TopicName or "RECORD_NAME" or "TOPIC_RECORD_NAME") } => "has an unknown subject_name_strategy; possible are TOPIC_NAME, RECORD_NAME and TOPIC_RECORD_NAME",
-        { Notation: not (null or "PLAIN" or "TEXT") } => "has an unknown notation; possible are PLAIN and TEXT",
+        { Notation: not (null or "AVRO" or "PLAIN" or "TEXT") } => "has an unknown notation; possible are AVRO, PLAIN and TEXT",
         { Type: not null } and ({ SchemaId: not null } or { SchemaVersion: not null }) => "has a type together with schema_id or schema_version; remove the type",
         { Type: "BINARY" or "STRING" or "JSON" } => (Schema ?? Subject ?? Strategy) is null ? null : $"has the type {Type}, which has no schema and no subject",
         { Type: not null, Schema: null } => $"has the type {Type}, but no schema; add it, or remove the type to use the latest one of the subject",

@@ -25,6 +25,9 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     /// <summary>Whether a string that a person could have typed was taken as the bytes of a decimal.</summary>
     private bool _hasDoubtfulBytes;
 
+    /// <summary>The error for the first string that reads as an amount, and was taken as bytes without a known notation.</summary>
+    private ConversionException? _ambiguity;
+
     /// <summary>Appends a whole key or value.</summary>
     public void WriteAll(AvroType type, JsonElement json)
     {
@@ -32,15 +35,23 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         if (AvroCodec.HasNoLength(type))
         {
             bytes.Write(BytesOf(type, json, isNamed: false) ?? throw at.Expected(Describe(type), json));
-            return;
+        }
+        else
+        {
+            Write(type, json);
         }
 
-        Write(type, json);
         if (_isPlain && _hasDoubtfulBytes)
         {
             // A later part has shown that the earlier strings were no bytes.
             bytes.SetLength(start);
+            _ambiguity = null;
             Write(type, json);
+        }
+
+        if (_ambiguity is not null)
+        {
+            throw _ambiguity;
         }
     }
 
@@ -143,7 +154,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     /// <summary>Refuses a person's number for a date or a time that evidently counts something else than its type does.</summary>
     private void CheckUnit(long number, AvroType type, JsonElement json)
     {
-        if (at.Notation is not { Hint: var hint } || _isDefault || json.ValueKind != JsonValueKind.Number)
+        if (at.Plain is not { Hint: var hint } || _isDefault || json.ValueKind != JsonValueKind.Number)
         {
             return;
         }
@@ -167,7 +178,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     /// <summary>Refuses text that is not a valid UUID, because readers that convert it would fail.</summary>
     private void CheckUuid(AvroType type, JsonElement json)
     {
-        if (at.Notation is not { Hint: var hint } || _isDefault || AvroLogicalType.Of(type)?.Name != "uuid")
+        if (at.Plain is not { Hint: var hint } || _isDefault || AvroLogicalType.Of(type)?.Name != "uuid")
         {
             return;
         }
@@ -203,22 +214,30 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         }
 
         var isDoubtful = !isNamed && !LooksBinary(text);
-        var isFromPerson = _isPlain || at.Notation is not null;
+        var isFromPerson = _isPlain || at.Plain is not null;
         if (raw is not null && AvroLogicalValues.IsEncoded(raw, type, logical.Value) && !(isDoubtful && isFromPerson))
         {
-            if (at.Notation is { } plain && JsonNumbers.FromText(text) is not null)
+            if (at.Plain is { } plain && JsonNumbers.FromText(text) is not null)
             {
                 throw at.Expected("a decimal number without quotes", json, plain.Hint);
             }
 
-            at.Notation?.CheckUnmixed(isBytes: true, at);
+            if (at.Notation is null && AvroLogicalValues.ReadsAsAmount(text))
+            {
+                _ambiguity ??= at.Error(
+                    $"a string for a decimal can have its digits or its bytes, and the bytes of \"{Conversion.Excerpt(text)}\" are "
+                    + $"{AvroLogicalValues.TextOf(raw, type, logical.Value)}. Send a number without quotes, or set \"notation\" to "
+                    + "\"PLAIN\" for digits, or to \"AVRO\" for bytes");
+            }
+
+            at.Plain?.CheckUnmixed(isBytes: true, at);
             _hasDoubtfulBytes |= isDoubtful;
             return raw;
         }
 
         var number = JsonNumbers.FromText(text)
-            ?? throw at.Expected($"a decimal number such as 10.67, with at most {logical.Value.Precision} digits", json, at.Notation?.Hint);
-        at.Notation?.CheckUnmixed(isBytes: false, at);
+            ?? throw at.Expected($"a decimal number such as 10.67, with at most {logical.Value.Precision} digits", json, at.Plain?.Hint);
+        at.Plain?.CheckUnmixed(isBytes: false, at);
         _isPlain = true;
         return AvroLogicalValues.BytesOf(JsonElement.Parse(number), type, logical.Value, at);
     }
@@ -341,7 +360,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     /// <summary>Returns why the branch does not fit, and has then written nothing; null if it fits.</summary>
     private ConversionException? TryWriteBranch(AvroUnion union, int index, JsonElement value, bool isNamed)
     {
-        var (start, depth, before) = (bytes.Length, at.Depth, (_isDefault, _isPlain));
+        var (start, depth, before) = (bytes.Length, at.Depth, (_isDefault, _isPlain, _ambiguity));
         try
         {
             _isPlain |= !isNamed && !_isDefault && value.ValueKind != JsonValueKind.Null;
@@ -356,7 +375,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
             at.Spend(StepsPerWrongBranch);
             at.SpendOnText(JsonMarshal.GetRawUtf8Value(value).Length);
             bytes.SetLength(start);
-            (_isDefault, _isPlain) = before;
+            (_isDefault, _isPlain, _ambiguity) = before;
             return e;
         }
     }

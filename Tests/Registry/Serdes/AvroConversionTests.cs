@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Avro.Generic;
 using Avro.IO;
 using CsCheck;
@@ -113,7 +114,8 @@ public class AvroConversionTests
                 }
 
                 var schema = Converting.SchemaOf(SchemaType.Avro, text);
-                Assert.All(Enum.GetValues<AvroJson>(), style => Assert.Equal(framed, schema.BytesFor(schema.JsonFor(framed, style))));
+                Assert.All(Enum.GetValues<AvroJson>(), style => Assert.Equal(framed, schema.SerializeFrom(
+                    style == AvroJson.Standard ? InputNotation.Avro : null, JsonElement.Parse(schema.JsonFor(framed, style)))));
                 schema.ReadDamaged(framed, random);
                 converted++;
             },

@@ -16,9 +16,9 @@ public class MeantValueTests
 
     [Theory]
     [InlineData(Money, "\"10.67\"", "10.67")]
-    [InlineData(Money, "\"1\"", "0.49")]
+    [InlineData(Money, "\"A\"", "0.65")]
     [InlineData(Optional, "\".50\"", "0.50")]
-    [InlineData(Optional, """{"bytes":"1"}""", "0.49")]
+    [InlineData(Optional, """{"bytes":"\u0004+"}""", "10.67")]
     [InlineData($$"""{"type":"array","items":{{Money}}}""", """["1.5","10.67"]""", "[1.50,10.67]")]
     [InlineData("""{"type":"fixed","name":"F","size":5,"logicalType":"decimal","precision":10,"scale":2}""", "\"10.67\"", "10.67")]
     [InlineData($$"""{"type":"record","name":"R","fields":[{"name":"a","type":[{{Money}},"null"],"default":"1"}]}""",
@@ -32,6 +32,8 @@ public class MeantValueTests
     }
 
     [Theory]
+    [InlineData(Money, "\"1\"", "the bytes of \"1\" are 0.49")]
+    [InlineData(Optional, """{"bytes":"1"}""", "the bytes of \"1\" are 0.49")]
     [InlineData(Money, "\"unknown\"", "expected a decimal")]
     [InlineData(Money, "\"\"", "expected a decimal")]
     [InlineData(Optional, "\"N/A\"", "expected a decimal")]

@@ -85,6 +85,46 @@ public sealed class ConfluentBytesTests(BridgeWorld world)
         Assert.Contains("\"2026-03-04\"", (await ShownAsync(topic, 0))[^1], StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_string_that_reads_as_an_amount_is_stored_only_if_the_request_names_its_notation()
+    {
+        var topic = await world.TopicAsync();
+        var schema = JsonSerializer.Serialize("""
+            {"type":"record","name":"Sale","fields":[
+            {"name":"amount","type":["null",{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}],"default":null},
+            {"name":"tax","type":{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}}]}
+            """);
+        string[] amounts = ["10.67", "5", "-3", " 7 ", "10,67", "1,200.5", "$10.67", "10 EUR", "1e3", "N/A"];
+        var values = amounts.Select(static amount => $$"""{"tax":"{{amount}}"}""").Append("""{"amount":{"bytes":"10.67"},"tax":1}""");
+        var v3 = $"v3/clusters/{await world.Eu.ClusterAsync()}/topics/{topic}/records";
+        foreach (var value in values)
+        {
+            var refused = await V2Async(value, "null");
+            Assert.Equal("400 400 invalid", refused.Error);
+            Assert.Contains("Send a number without quotes", refused.Message, StringComparison.Ordinal);
+            var report = await world.Eu.PostAsync(v3, V3Record(value, "null"), ("Content-Type", "application/json"));
+            Assert.Contains("Send a number without quotes", report.Text, StringComparison.Ordinal);
+        }
+
+        foreach (var notation in new[] { "\"PLAIN\"", "\"avro\"" })
+        {
+            (await V2Async("""{"tax":"1"}""", notation)).Ok();
+            await V3Async(topic, V3Record("""{"tax":"1"}""", notation));
+        }
+
+        Assert.Equal("400 400 invalid", (await V2Async("""{"tax":1}""", "\"TEXT\"")).Error);
+        var stored = (await world.Eu.ReadAsync(topic, "format=json")).Ok()["records"]!.AsArray();
+        Assert.Equal([1m, 1m, 0.49m, 0.49m], stored.Select(static record => (decimal)record!["value"]!["tax"]!));
+
+        Task<Reply> V2Async(string value, string notation) => world.Eu.V2Async(
+            topic, "avro", $$"""{"value_schema":{{schema}},{{Member(notation)}}"records":[{"value":{{value}}}]}""");
+
+        string V3Record(string value, string notation) =>
+            $$$"""{"value":{"type":"AVRO","schema":{{{schema}}},{{{Member(notation)}}}"data":{{{value}}}}}""";
+
+        static string Member(string notation) => notation == "null" ? "" : $"\"notation\":{notation},";
+    }
+
     private async Task<List<Kind>> SerializeAsync()
     {
         var clients = Path.Combine(SourceTree.Root, "Tests", "World", "clients");

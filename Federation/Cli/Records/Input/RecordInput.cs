@@ -8,7 +8,7 @@ namespace Federation.Cli.Records.Input;
 /// <summary>Turns the input of `fed produce` into records, one at a time. Throws <see cref="CliException"/> with the place of what is wrong.</summary>
 internal sealed class RecordInput(TextInput input, InputSettings settings)
 {
-    private readonly PlainNotation? _notation = settings.IsAvroJson ? null : new("add --avro-json");
+    private readonly InputNotation _notation = settings.IsAvroJson ? InputNotation.Avro : InputNotation.Plain("add --avro-json");
 
     /// <summary>Nothing is read before the first record is asked for.</summary>
     public static IEnumerable<(TopicRecord Record, InputPlace Place)> Read(Stream stream, InputSettings settings)

@@ -142,6 +142,9 @@ public sealed record GatewayOptions
     /// </summary>
     public Func<RegionId, Uri?> RegistryOf { get; init; } = _ => null;
 
+    /// <summary>Completes when this process answers requests for schemas, or has started without doing so.</summary>
+    public Task RegistryStarted { get; init; } = Task.CompletedTask;
+
     /// <summary>Sets up TLS for connections to other regions' links; null for connections without it.</summary>
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }
 

@@ -154,6 +154,9 @@ internal sealed class TenantConnection(
     /// <summary>The control ledger's image; null when the gateway has none.</summary>
     public FederationImage? Image => services.Options.Directory?.Image;
 
+    /// <inheritdoc cref="GatewayOptions.RegistryStarted"/>
+    public Task RegistryStarted => services.Options.RegistryStarted;
+
     public Hosting.Clock Clock => services.Options.Clock;
 
     /// <summary>The client's library.</summary>

@@ -43,7 +43,7 @@ internal sealed class GatewayPart : IRegionPart
     /// <param name="maxIdle">Idle timeout of client connections; null for Kafka's default.</param>
     public static async Task<GatewayPart> StartAsync(
         RegionContext context, GatewayRole role, QuotaPart? quotas, TimeSpan? maxIdle, Action<string, long>? countLinkBytes,
-        CancellationToken cancel)
+        Task registryStarted, CancellationToken cancel)
     {
         var region = context.Region;
         var ledger = context.Ledger;
@@ -83,6 +83,7 @@ internal sealed class GatewayPart : IRegionPart
             LinkOf = context.Federation.IsAcrossMachines || context.Options.Link?.Distance > TimeSpan.Zero
                 ? home => context.AddressesOf(home)?.Link : null,
             RegistryOf = other => RegistryOf(context, other),
+            RegistryStarted = registryStarted,
             SecureConnections = context.Federation.SecureConnections,
             CountLinkBytes = countLinkBytes,
             MaxConnectionRate = role.MaxConnectionRate,

@@ -23,6 +23,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
     private readonly RegionContext _context;
     private readonly List<IRegionPart> _parts = [];
     private readonly string _labels;
+    private readonly TaskCompletionSource _registryStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private HttpPart? _http;
 
     private RegionHost(RegionContext context)
@@ -82,7 +83,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             var countLinkBytes = host.Find<UsagePart>()?.CountLinkBytes;
             foreach (var role in options.Gateways)
             {
-                host.Add(await GatewayPart.StartAsync(context, role, quotas, maxIdle, countLinkBytes, cancel).ConfigureAwait(false));
+                host.Add(await GatewayPart.StartAsync(context, role, quotas, maxIdle, countLinkBytes, host._registryStarted.Task, cancel)
+                    .ConfigureAwait(false));
             }
 
             if (context.Federation.Node is { } node)
@@ -173,8 +175,15 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
         }
     }
 
-    /// <summary>Makes the HTTP front end check the health of all schema registries now.</summary>
-    public Task ProbeAsync(CancellationToken cancel) => _http?.ProbeAsync(cancel) ?? Task.CompletedTask;
+    /// <summary>
+    /// Makes the HTTP front end check the health of all schema registries now. Call it after <see cref="StartRegistryAsync"/>: from then
+    /// on, the gateways serve records that may need schemas.
+    /// </summary>
+    public async Task ProbeAsync(CancellationToken cancel)
+    {
+        await (_http?.ProbeAsync(cancel) ?? Task.CompletedTask).ConfigureAwait(false);
+        _registryStarted.TrySetResult();
+    }
 
     public IReadOnlyList<PartitionMirrorStatus> Mirrors() => Find<LinkPart>()?.Mirrors() ?? [];
 

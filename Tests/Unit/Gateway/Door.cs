@@ -33,6 +33,7 @@ internal sealed class Door : IAsyncDisposable
         Func<RegionId, Uri?>? registryOf = null,
         Func<RegionId, IReadOnlyList<DnsEndPoint>>? clusterOf = null,
         int brokers = 3,
+        Task? registryStarted = null,
         params IReadOnlyList<FakeBroker> others)
     {
         broker.GrowTo(brokers);
@@ -53,6 +54,7 @@ internal sealed class Door : IAsyncDisposable
             Execute = execute,
             Directory = directory,
             RegistryOf = registryOf ?? (_ => null),
+            RegistryStarted = registryStarted ?? Task.CompletedTask,
             RefreshInterval = TimeSpan.FromMilliseconds(100),
             Drain = TimeSpan.Zero,
             MaxIdle = maxIdle ?? TimeSpan.FromMinutes(10),

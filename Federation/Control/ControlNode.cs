@@ -86,7 +86,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     public TopicFailover Failover => field ??= new(this, ledger);
 
     /// <summary>Adds mirrors to existing topics.</summary>
-    public TopicMirrors Mirrors => field ??= new(this, ledger);
+    public TopicMirrors Mirrors => field ??= new(this, ledger, options.Regions);
 
     /// <summary>Takes over topics that clusters have already.</summary>
     internal TopicAdoption Adoption => field ??= new(this, ledger, options);

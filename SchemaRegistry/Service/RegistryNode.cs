@@ -102,6 +102,9 @@ public sealed record RegistryOptions
     /// <summary>What protects a tenant's encryption keys; null if its log has no mirrors.</summary>
     internal Func<string, IKeyGuard?> KeyGuardOf { get; init; } = static _ => null;
 
+    /// <summary>Waits until the mirrors of a tenant's log have the record at an offset, but not for those that are down.</summary>
+    internal Func<string, long, CancellationToken, Task> UntilMirrored { get; init; } = static (_, _, _) => Task.CompletedTask;
+
     public Clock Clock { get; init; } = Clock.System;
 
     public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
@@ -182,6 +185,7 @@ public sealed class RegistryNode : IAsyncDisposable
         {
             OldRegistryOf = options.OldRegistryOf,
             HomeOf = options.HomeOf,
+            UntilMirrored = options.UntilMirrored,
             SharedTopicOf = options.SharedTopicOf,
         };
         var isOpen = options.Directory.IsOpen;

@@ -40,8 +40,8 @@ public sealed partial class SchemaLogs(
     /// Returns true when the region has the tenant's log; a new mirror first has to catch up. Returns false, and logs the reason, when it does not get one within the time limit.
     /// </summary>
     /// <param name="isFirstUse">
-    /// True: the tenant registers its first schema here, so this region creates the log and becomes its home. Only regions that the tenant may use get the log. False: all
-    /// regions call this method for the tenant.
+    /// True: the tenant registers its first schema here, so this region creates the log and becomes its home. Only regions that the tenant may use, or that
+    /// have its topics, get the log. False: all regions call this method for the tenant.
     /// </param>
     public async Task<bool> EnsureAsync(string tenant, bool isFirstUse, CancellationToken cancel)
     {
@@ -101,6 +101,19 @@ public sealed partial class SchemaLogs(
         }
     }
 
+    /// <summary>Adds this region's mirror of a log to the ledger. Returns the reason if that is refused.</summary>
+    internal async Task<string?> AddMirrorAsync(FederatedTopic log, CancellationToken cancel)
+    {
+        if (await control.WhyNotMirroredAsync(log with { Mirrors = [region] }, cancel).ConfigureAwait(false) is { } refusal)
+        {
+            return refusal.Message;
+        }
+
+        var add = new FederationCommand.AddMirror(log.Tenant.Name, log.Name, region.Name);
+        var reply = await ledger.ExecuteAsync(add, cancel).ConfigureAwait(false);
+        return reply.Error == FederationError.None ? null : reply.Message;
+    }
+
     private async Task<string?> TryAsync(string tenant, bool isFirstUse, CancellationToken cancel)
     {
         var name = ClusterTopicOf(tenant);
@@ -116,7 +129,10 @@ public sealed partial class SchemaLogs(
             {
                 var account = ledger.Image.Tenants.Find(tenant);
                 var mirrors = MirrorPolicy.RegionsOf(ledger.Image, tenant, topic: null);
-                all = [region, .. all.Where(r => r != region && (account?.WhyRefused(r) is null || mirrors.Contains(r.Name)))];
+                bool IsNeededIn(RegionId other) => account?.WhyRefused(other) is null || mirrors.Contains(other.Name)
+                    || SchemaCoverage.HasRecords(ledger.Image, new(tenant), other);
+
+                all = [region, .. all.Where(other => other != region && IsNeededIn(other))];
             }
 
             if (all.Count > 0 && all[0] != region)
@@ -155,15 +171,9 @@ public sealed partial class SchemaLogs(
                 return "its mirror was removed";
             }
 
-            if (await control.WhyNotMirroredAsync(topic with { Mirrors = [region] }, cancel).ConfigureAwait(false) is { } refusal)
+            if (await AddMirrorAsync(topic, cancel).ConfigureAwait(false) is { } refusal)
             {
-                return refusal.Message;
-            }
-
-            var reply = await ledger.ExecuteAsync(new FederationCommand.AddMirror(tenant, FederatedTopic.SchemaLogName, region.Name), cancel).ConfigureAwait(false);
-            if (reply.Error != FederationError.None)
-            {
-                return reply.Message;
+                return refusal;
             }
         }
 

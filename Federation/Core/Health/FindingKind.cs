@@ -10,6 +10,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     // Regions and their processes.
     public static readonly FindingKind RegionUnreachable = new("region-unreachable", Severity.Critical, "Start the region or repair its network.");
     public static readonly FindingKind SchemaHomeUnreachable = new("schema-home-unreachable", Severity.Warning, "Start the region, or give its topics another home with `fed failover`.");
+    public static readonly FindingKind SchemasNotMirrored = new(
+        "schemas-not-mirrored", Severity.Warning, "Remove the cause: the region then mirrors the schemas by itself.");
     public static readonly FindingKind ProcessSilent = new("process-silent", Severity.Warning, "Start the process. If it will not return, remove its addresses with `fed region forget`.");
     public static readonly FindingKind ClockSkew = new("clock-skew", Severity.Warning, "Correct the wrong clock, for example with NTP.");
     public static readonly FindingKind CertificateExpiring = new("certificate-expiring", Severity.Warning, "Replace the certificate and its key. The process reads them without a restart.");

@@ -13,14 +13,17 @@ using SchemaRegistry.Service.Keys;
 namespace Federation.Standalone.Parts;
 
 /// <summary>Reads a tenant's new key back from the clusters of the other regions, and lets the ledger decide if that suffices.</summary>
-internal sealed class KeyGuard(string tenant, RegionId region, IControlLedger ledger, Func<RegionId, IRegionPeer?> peerOf, Clock clock)
+internal sealed class KeyGuard(
+    string tenant, RegionId region, IControlLedger ledger, Func<RegionId, IRegionPeer?> peerOf, SchemaArrivals arrivals, Clock clock)
     : IKeyGuard
 {
     private const int MaxIdsPerCommand = 500;
 
-    private static readonly TimeSpan MirrorTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LedgerTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    /// <inheritdoc />
+    public bool IsHomeDown => ledger.Image.Topics.GetValueOrDefault(SchemaLogs.ClusterTopicOf(tenant)) is { } log && log.Home != region
+        && peerOf(log.Home) is { Latest.SilentSinceMs: not null };
 
     /// <inheritdoc />
     public string? FingerprintOf(KeyId id) => FingerprintRules.Find(ledger.Image, tenant, id.Digest);
@@ -36,6 +39,13 @@ internal sealed class KeyGuard(string tenant, RegionId region, IControlLedger le
         var hasKey = await Task.WhenAll(log.Mirrors.Select(mirror => ArrivesAsync(mirror, key, offset, cancel))).ConfigureAwait(false);
         string[] regions = [region.Name, .. log.Mirrors.Where((_, i) => hasKey[i]).Select(static mirror => mirror.Name)];
         var confirm = new FederationCommand.ConfirmKey(tenant, key.Id.Digest, key.Fingerprint, log.FencingEpoch, regions);
+
+        // The region that lacks the key may have taken the ledger's quorum with it. Then the refusal would come only with a timeout.
+        if (FingerprintRules.Decide(ledger.Image, confirm).Reply is { Error: not FederationError.None } refusal && hasKey.Contains(false))
+        {
+            throw new IOException(refusal.Message);
+        }
+
         await ExecuteAsync(confirm, cancel).ConfigureAwait(false);
     }
 
@@ -70,32 +80,23 @@ internal sealed class KeyGuard(string tenant, RegionId region, IControlLedger le
 
     private async Task<bool> ArrivesAsync(RegionId mirror, EncryptionKey key, long offset, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(MirrorTimeout, clock.Provider);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        for (var attempt = 1; !limit.IsCancellationRequested && peerOf(mirror) is { } peer; attempt++)
+        if (!await arrivals.HasAsync(mirror, offset, cancel).ConfigureAwait(false) || peerOf(mirror) is not { } peer)
         {
-            try
-            {
-                await Task.Delay(RetryDelay * attempt, clock.Provider, limit.Token).ConfigureAwait(false);
-                var (records, _) = await peer.ReadRecordsAsync(SchemaLogs.ClusterTopicOf(tenant), 0, offset, limit.Token)
-                    .WaitAsync(limit.Token).ConfigureAwait(false);
-                if (Contains(records, key, offset))
-                {
-                    return true;
-                }
-            }
-            catch (Exception e) when (e is IOException or OperationCanceledException)
-            {
-                // Any other region may be creating its mirror, or electing a leader.
-                if (FingerprintRules.IsLost(ledger.Image, mirror))
-                {
-                    break;
-                }
-            }
+            return false;
         }
 
-        cancel.ThrowIfCancellationRequested();
-        return false;
+        using var late = new CancellationTokenSource(SchemaArrivals.MirrorTimeout, clock.Provider);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
+        {
+            var (records, _) = await peer.ReadRecordsAsync(SchemaLogs.ClusterTopicOf(tenant), 0, offset, limit.Token)
+                .WaitAsync(limit.Token).ConfigureAwait(false);
+            return Contains(records, key, offset);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException && !cancel.IsCancellationRequested)
+        {
+            return false;
+        }
     }
 
     private async Task ExecuteAsync(FederationCommand command, CancellationToken cancel)

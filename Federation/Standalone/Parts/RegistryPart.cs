@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Federation.Control.Topics;
 using Federation.Core.Grants;
@@ -29,6 +30,8 @@ internal sealed class RegistryPart : IRegionPart
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly CancellationTokenSource _stop = new();
     private readonly HashSet<string> _present = [];
+    private readonly ConcurrentDictionary<string, SchemaArrivals> _arrivals = new(StringComparer.Ordinal);
+    private readonly SchemaMirrors _mirrors;
 
     // By name: the schemas of this many deleted tenants are no longer on this machine.
     private readonly Dictionary<string, int> _removed = [];
@@ -44,6 +47,7 @@ internal sealed class RegistryPart : IRegionPart
         _context = context;
         _logs = logs;
         _shared = new(context);
+        _mirrors = new(context.Region, context.Ledger, logs, context.Logger("registry"));
     }
 
     /// <summary>Returns when the registry has read the logs up to the end that they had at its start. Waits only <see cref="Patience"/> for a log that cannot be read.</summary>
@@ -73,6 +77,7 @@ internal sealed class RegistryPart : IRegionPart
     [
         .. _registry!.OldLogs.SelectMany(static one => OldRegistries.FindingsOf(one.Tenant, one.Follower.Report)),
         .. _shared.Findings(_registry),
+        .. _mirrors.Findings,
     ];
 
     public async ValueTask DisposeAsync()
@@ -85,6 +90,7 @@ internal sealed class RegistryPart : IRegionPart
 
         await _stop.CancelAsync().ConfigureAwait(false);
         await _following.ConfigureAwait(false);
+        await _mirrors.DisposeAsync().ConfigureAwait(false);
         if (_registry is { } registry)
         {
             await registry.DisposeAsync().ConfigureAwait(false);
@@ -238,6 +244,9 @@ internal sealed class RegistryPart : IRegionPart
         return _context.Federation.Tenants.Names.Contains(tenant) ? log : new FirstUseLog(log, _logs, tenant);
     }
 
+    private SchemaArrivals ArrivalsOf(string tenant) => _arrivals.GetOrAdd(
+        tenant, name => new(new(name), _context.Region, _context.Ledger, _context.Federation.Peers.Find, _context.Clock, _stop.Token));
+
     private RegistryOptions OptionsOf(RegistryRole role) => new()
     {
         Address = role.Listener.Bind.Address,
@@ -248,7 +257,9 @@ internal sealed class RegistryPart : IRegionPart
         TrustedHosts = _context.Federation.TrustedHosts,
         OpenLog = OpenLog,
         DataFolder = role.DataFolder,
-        KeyGuardOf = tenant => new KeyGuard(tenant, _context.Region, _context.Ledger, _context.Federation.Peers.Find, _context.Clock),
+        KeyGuardOf = tenant =>
+            new KeyGuard(tenant, _context.Region, _context.Ledger, _context.Federation.Peers.Find, ArrivalsOf(tenant), _context.Clock),
+        UntilMirrored = (tenant, offset, cancel) => ArrivalsOf(tenant).WaitAsync(offset, cancel),
         HomeOf = HomeOf,
         SharedTopicOf = _shared.Find,
         OldRegistryOf = tenant => OldRegistries.Of(_context, tenant),

@@ -19,6 +19,8 @@ internal static class KeyErrors
 
     public static RegistryException Referenced(KeyId dek) => new(new(42272, $"{dek} has to be deleted first"));
 
+    public static RegistryException RotationPostponed(string why) => new(new(42273, $"The key cannot get a new version now: {why}"));
+
     public static RegistryException NotConfirmed(KeyId id, string why) => new(RegistryError.TimedOut($"{id} is not confirmed: {why}"));
 
     public static RegistryException Missing(KeyId id) => new(RegistryError.StoreFailed(

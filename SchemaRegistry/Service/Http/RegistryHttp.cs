@@ -29,6 +29,9 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
     /// <inheritdoc cref="RegistryOptions.HomeOf"/>
     public required Func<string, WriteHome> HomeOf { get; init; }
 
+    /// <inheritdoc cref="RegistryOptions.UntilMirrored"/>
+    public required Func<string, long, CancellationToken, Task> UntilMirrored { get; init; }
+
     /// <inheritdoc cref="RegistryOptions.SharedTopicOf"/>
     public required Func<string, string, SharedTopic?> SharedTopicOf { get; init; }
 
@@ -159,6 +162,16 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             return await other.SendAsync(call, path.Tenant is null ? rawTarget : RequestPath.WithoutTenant(rawTarget));
         }
 
+        if (route.CreatesDek && await KeyRotation.IsRequestedAsync(call))
+        {
+            return await KeyRotation.AnswerAsync(call, () => AnswerOrForwardAsync(route, call, opened, rawTarget));
+        }
+
+        return await AnswerOrForwardAsync(route, call, opened, rawTarget);
+    }
+
+    private async ValueTask<Answer> AnswerOrForwardAsync(Route route, Call call, Tenant opened, string rawTarget)
+    {
         if (route.IsWrite && opened.Home is { IsHere: false } home)
         {
             var answer = route.Unchanged is { } unchanged && await unchanged(call) is { } known ? known
@@ -169,7 +182,14 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             return answer.Status == StatusCodes.Status401Unauthorized && home.WhyRefused is { } why ? throw new RegistryException(RegistryError.NoLeader(why)) : answer;
         }
 
-        return await AnswerHereAsync(route, call, opened, rawTarget);
+        var own = await AnswerHereAsync(route, call, opened, rawTarget);
+        if (route.ShowsNewIds)
+        {
+            // A producer writes records with an id as soon as it knows it, and they can reach another region before the schema.
+            await UntilMirrored(opened.Registry.Tenant, opened.Registry.Applied - 1, call.Http.RequestAborted);
+        }
+
+        return own;
     }
 
     /// <summary>Answers from this region's log, but asks the home for schemas and keys that may not have arrived yet.</summary>

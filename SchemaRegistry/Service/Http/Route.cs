@@ -19,6 +19,12 @@ internal sealed record Route(
     /// <summary>The endpoint demands the rights itself, because the path names no subject.</summary>
     public bool ChecksRights { get; init; }
 
+    /// <summary>It creates a DEK, which may be the next version of one.</summary>
+    public bool CreatesDek { get; init; }
+
+    /// <summary>Its answer can tell a client the id of a schema.</summary>
+    public bool ShowsNewIds => Method != "DELETE" && _segments is ["subjects", _, ..] or ["schemas"];
+
     public bool IsAboutKeys => _segments is ["dek-registry", ..];
 
     /// <summary>How many segments a path of this endpoint has.</summary>

@@ -8,6 +8,9 @@ namespace SchemaRegistry.Service.Keys;
 /// </summary>
 internal interface IKeyGuard
 {
+    /// <summary>Whether another region is the log's home, and is known not to answer. Does not wait.</summary>
+    bool IsHomeDown { get; }
+
     /// <summary>The fingerprint of the key that was confirmed for an id, even if the log has lost it; null if there is none.</summary>
     string? FingerprintOf(KeyId id);
 

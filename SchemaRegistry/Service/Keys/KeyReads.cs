@@ -14,7 +14,8 @@ internal static class KeyReads
     /// <summary>Only the home says that a key does not exist. Without the home, a region answers with the keys that it has.</summary>
     public static async ValueTask<Answer> InMirrorAsync(Route route, Call call, PrimaryForwarder? home, string rawTarget)
     {
-        var changesWithNewKeys = !route.Pattern.EndsWith('}') || AsksForLatest(call);
+        // While its rotation is postponed, a serializer asks for the latest key for each field.
+        var changesWithNewKeys = !route.Pattern.EndsWith('}') || (AsksForLatest(call) && !call.Keys.IsHomeDown);
         if (changesWithNewKeys && home is not null && await home.FindAsync(call, rawTarget) is { } current)
         {
             return current;

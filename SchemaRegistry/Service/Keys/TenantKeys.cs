@@ -17,6 +17,9 @@ internal sealed class TenantKeys(TenantRegistry registry, IKeyGuard? guard, Func
     /// <summary>Includes keys that clients must not see.</summary>
     public KeySet Stored => registry.Image.Keys;
 
+    /// <inheritdoc cref="IKeyGuard.IsHomeDown"/>
+    public bool IsHomeDown => guard?.IsHomeDown == true;
+
     public bool IsConfirmed(EncryptionKey key) =>
         guard?.FingerprintOf(key.Id) is { } confirmed ? confirmed == key.Fingerprint : key.PendingAt is null;
 

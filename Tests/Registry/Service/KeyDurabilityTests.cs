@@ -32,8 +32,9 @@ public class KeyDurabilityTests
         foreach (var host in new[] { home, mirror })
         {
             await RunAsync(host, """
-                POST /k/deks/s {"version":2,"encryptedKeyMaterial":"BBBB"} => error 50002
-                POST /k/deks/s {"version":2,"encryptedKeyMaterial":"CCCC"} => error 50002
+                POST /k/deks/s {"version":2,"encryptedKeyMaterial":"BBBB"} => error 42273
+                POST /k/deks/s {"version":2,"encryptedKeyMaterial":"CCCC"} => error 42273
+                POST /k/deks/first {"encryptedKeyMaterial":"BBBB"} => error 50002
                 GET /k/deks/s/versions/2?deleted=true => error 50002
                 GET /k/deks/s/versions/-1 => AAAA
                 GET /k/deks/s/versions => [1]
@@ -56,6 +57,24 @@ public class KeyDurabilityTests
         await using var alone = await StartAsync(WriteHome.Unknown, home.Storage);
         await RunAsync(behind, "GET /k/deks/s => AAAA\nGET / => [\"k\"]\nGET /k/deks/t => error 40470");
         await RunAsync(alone, "GET /k/deks/s/versions/-1 => AAAA\nGET /k/deks/t => error 50004");
+    }
+
+    [Fact]
+    public async Task Without_the_home_a_rotation_gets_a_status_that_clients_do_not_repeat()
+    {
+        const string Rotation = """
+            POST /k/deks/s {"version":2,"encryptedKeyMaterial":"BBBB"} => error 42273
+            GET /k/deks/s/versions/-1 => AAAA
+            """;
+        await using var home = await StartAsync(WriteHome.Here);
+        await RunAsync(home, First);
+        await using var alone = await StartAsync(WriteHome.Unknown, home.Storage);
+        await RunAsync(alone, Rotation);
+
+        // This home would accept the key, so the refusal shows that it is not asked.
+        await using var mirror = await StartAsync(WriteHome.At(home.Node.Url), home.Storage);
+        _guard.IsHomeDown = true;
+        await RunAsync(mirror, Rotation);
     }
 
     [Fact]
@@ -125,6 +144,8 @@ public class KeyDurabilityTests
         private readonly ConcurrentDictionary<KeyId, string> _confirmed = new();
 
         public bool IsCutOff { get; set; }
+
+        public bool IsHomeDown { get; set; }
 
         public string? FingerprintOf(KeyId id) => _confirmed.GetValueOrDefault(id);
 

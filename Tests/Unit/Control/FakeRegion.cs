@@ -57,7 +57,10 @@ internal sealed class FakeRegion(string name) : IRegionPeer
         Trouble is null ? [] : RegionReport.Unreachable(Trouble).Findings)
     {
         Gateways = Gateways,
+        SilentSinceMs = SilentSinceMs,
     };
+
+    public long? SilentSinceMs { get; init; }
 
     public ValueTask<RegionReport> ReportAsync(CancellationToken cancel) => new(Latest);
 
@@ -149,7 +152,7 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     }
 
     /// <summary>The batches of a fork that the region keeps.</summary>
-    public byte[] Fork { get; init; } = [];
+    public byte[] Fork { get; set; } = [];
 
     public Func<DigestRequest, LogDigest> Digest { get; init; } = static _ => throw new IOException("it computes no digests");
 

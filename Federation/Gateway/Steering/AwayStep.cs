@@ -21,6 +21,9 @@ internal sealed class AwayStep(IRequestStep next) : IRequestStep
     /// <summary>How long a question waits for a failover if its region does not answer. It is below tuned request timeouts.</summary>
     private static readonly TimeSpan FailoverWait = TimeSpan.FromSeconds(3);
 
+    /// <summary>The first version of Metadata with an error for the whole answer.</summary>
+    private const short FirstWithError = 13;
+
     /// <summary>Whether the routes apply to a request. HTTP and gRPC clients choose their region, but must not split a group.</summary>
     public static bool IsRouted(TenantConnection connection, RequestHeader header) => header.ClientId != OnboardingId
         && (!connection.Software.IsOwn() || (ApiKey)header.ApiKey is ApiKey.ShareGroupHeartbeat or ApiKey.ShareFetch);
@@ -67,15 +70,35 @@ internal sealed class AwayStep(IRequestStep next) : IRequestStep
                 return answer;
             }
         }
-        catch (IOException) when (isQuestion)
+        catch (IOException) when (isQuestion || RetriableErrorOf(r) is not null)
         {
             // After a closed connection, the client would first try the gateways of the region that is lost.
         }
 
         bool IsUnchanged() => route.Place?.Region == place.Region;
         await r.Connection.Moves.WhileAsync(_ => isQuestion && IsUnchanged(), FailoverWait, r.Closed).ConfigureAwait(false);
-        return isQuestion && !IsUnchanged() ? await RunAsync(r).ConfigureAwait(false) : Answer.Close;
+        if (isQuestion && !IsUnchanged())
+        {
+            return await RunAsync(r).ConfigureAwait(false);
+        }
+
+        return RetriableErrorOf(r) is { } error
+            ? r.Api.Refuse(r, error, $"region {place.Region} serves this client, and does not answer")
+            : Answer.Close;
     }
+
+    /// <summary>
+    /// librdkafka forgets the brokers that it has learned when its last connection closes, so it gets an error. Null for other libraries:
+    /// they would take a failed Metadata answer for the state of their topics, although their region may still serve them.
+    /// </summary>
+    private static ErrorCode? RetriableErrorOf(GatewayRequest r) => r.Key switch
+    {
+        _ when !r.Connection.Software.IsLibrdkafka() => null,
+        ApiKey.Metadata when r.Version >= FirstWithError => ErrorCode.RequestTimedOut,
+        ApiKey.FindCoordinator => ErrorCode.CoordinatorNotAvailable,
+        ApiKey.InitProducerId => ErrorCode.CoordinatorLoadInProgress,
+        _ => null,
+    };
 
     private async ValueTask<Answer> ForwardAsync(GatewayRequest r, TenantConnection other)
     {

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Federation.Cli.Profiles;
 using static Federation.Cli.Machines.MachineConfig;
 
 namespace Federation.Cli.Machines;
@@ -11,6 +13,8 @@ internal sealed class InitFolder(
     // These names have a dot, which the names of the machines' folders cannot have.
     private const string TokenFile = "operator.token";
     private const string VariablesFile = "operator.env";
+    private const string ProfilesFile = "operator.profiles.json";
+    private const string ProfileName = "operator";
     private const string StepsFile = "README.txt";
     private const string UnitFile = "federation.service";
 
@@ -33,6 +37,7 @@ internal sealed class InitFolder(
         var token = OperatorCommand.NewToken();
         SecretFile.Write(Path.Combine(folder, TokenFile), token + "\n");
         SecretFile.Write(Path.Combine(folder, VariablesFile), Variables());
+        SecretFile.Write(Path.Combine(folder, ProfilesFile), ProfileText());
         var until = DateTimeOffset.MaxValue;
         foreach (var machine in layout.Machines)
         {
@@ -70,10 +75,20 @@ internal sealed class InitFolder(
     /// <summary>The full path of a file in the folder, as one word of a shell.</summary>
     private string Quoted(string file) => $"'{Path.GetFullPath(Path.Combine(folder, file)).Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
-    /// <summary>FED_TOKEN takes precedence over the file, and a shell may still have it from another federation.</summary>
+    /// <summary>A profile with the control nodes of all regions, so that `fed` works when one of them is lost.</summary>
+    private string ProfileText()
+    {
+        var addresses = layout.Machines.Where(static machine => machine.HasAllRoles)
+            .Select(machine => new ProfileRegion(machine.Region.Name, $"https://{machine.At(HttpsPort + portOffset)}"));
+        var profiles = new ProfileFile([]).With(ProfileName, new() { Regions = [.. addresses] });
+        return JsonSerializer.Serialize(profiles, ProfileJson.Default.ProfileFile) + "\n";
+    }
+
+    /// <summary>FED_TOKEN and FED_URL take precedence over the files, and a shell may still have them from another federation.</summary>
     private string Variables() => $"""
         unset FED_TOKEN
-        export FED_URL='https://{layout.Machines[0].At(HttpsPort + portOffset)}'
+        unset FED_URL FED_PROFILE
+        export FED_PROFILE_FILE={Quoted(ProfilesFile)}
         export FED_TOKEN_FILE={Quoted(TokenFile)}
         export FED_AUTHORITY={Quoted("authority.pem")}
 

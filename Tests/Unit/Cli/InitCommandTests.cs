@@ -75,6 +75,19 @@ public sealed class InitCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task The_variables_choose_a_profile_with_all_regions()
+    {
+        Assert.Equal(0, (await InitAsync("--region", "eu=a", "--region", "us=b", "--region", "ap=c")).Code);
+        var variables = await File.ReadAllLinesAsync(Path.Combine(Folder, "operator.env"));
+        Assert.DoesNotContain(variables, static line => line.StartsWith("export FED_URL", StringComparison.Ordinal));
+        Assert.Matches("export FED_PROFILE_FILE=.*operator.profiles.json'", string.Join('\n', variables));
+        var profiles = new Federation.Cli.Profiles.ProfileStore(Path.Combine(Folder, "operator.profiles.json")).Read();
+        Assert.Equal(
+            ["eu (https://a:8443)", "us (https://b:8443)", "ap (https://c:8443)"],
+            profiles.Find(profiles.Current!).Regions.Select(static region => $"{region}"));
+    }
+
+    [Fact]
     public async Task A_region_on_Apache_Kafka_gets_the_settings_of_a_client_and_no_broker()
     {
         var (eu, us) = (Path.Combine(_temporary.FullName, "eu.properties"), Path.Combine(_temporary.FullName, "us.properties"));

@@ -12,7 +12,7 @@ internal static partial class CommandGroups
         ("Try it", ["up", "demo"]),
         ("Topics, records and consumers", ["topic", "produce", "consume", "schema", "group", "dlq"]),
         ("Tenants and their applications", ["tenant", "credential", "client-config", "acl", "quota", "policy", "apply", "export"]),
-        ("Regions and disaster recovery", ["region", "mirror", "bundle", "failover", "clients", "moves", "drill", "restore"]),
+        ("Regions and disaster recovery", ["region", "mirror", "bundle", "failover", "failback", "clients", "moves", "drill", "restore"]),
         ("Monitor and troubleshoot", ["status", "doctor", "traffic", "usage"]),
         ("Install and grow", ["init", "cert", "run", "cluster", "control", "capacity", "load"]),
         ("Operators", ["profile", "login", "logout", "sign-in", "operator", "whoami", "audit"]),

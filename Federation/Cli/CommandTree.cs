@@ -66,6 +66,7 @@ internal static class CommandTree
             ClientConfigCommand.Build(),
             Clients.ClientCommands.Build(),
             MoveCommands.BuildFailover(),
+            FailbackCommand.Build(),
             MoveCommands.BuildList(),
             Drills.DrillCommands.Build(),
             RestoreCommand.Build(),

@@ -8,9 +8,9 @@ internal static class Differences
     public static Task OfMirrorsAsync(ControlClient client, string? tenant, string[]? regions, CancellationToken cancel) =>
         regions is null or [] ? Task.CompletedTask : SayAsync(client, MirrorCalls.Differences(regions, tenant), cancel);
 
-    /// <summary>A bundle has no topic on Apache Kafka.</summary>
+    /// <summary>A bundle has no topic on Apache Kafka, and the route cannot choose the topics of a failback.</summary>
     public static Task OfMoveAsync(ControlClient client, MoveBody move, CancellationToken cancel) =>
-        move.Bundle is not null ? Task.CompletedTask : SayAsync(client, MoveCalls.Differences(move), cancel);
+        move is { Bundle: not null } or { Back: true } ? Task.CompletedTask : SayAsync(client, MoveCalls.Differences(move), cancel);
 
     private static async Task SayAsync(ControlClient client, ControlCall<DifferenceList> call, CancellationToken cancel)
     {

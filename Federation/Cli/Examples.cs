@@ -89,6 +89,8 @@ internal static class Examples
         "fed region add ap",
         "fed failover plan --region eu",
         "fed failover --region eu --accept-loss",
+        "fed failback --region eu --dry-run",
+        "fed failback --region eu",
         "fed moves reconcile orders.fork-3-5e0c2b9d-eu",
         "fed moves discard orders.fork-3-5e0c2b9d-eu",
         "fed moves close orders --region eu",

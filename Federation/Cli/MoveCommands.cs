@@ -16,7 +16,12 @@ internal static class MoveCommands
 
     private static readonly Option<bool> WithClients = new("--clients")
     {
-        Description = "Also send the region's running applications to other regions, until `fed clients switch --back --from REGION`",
+        Description = "Leave no application behind: a failover also sends those that would not work elsewhere, and a drain fails for them",
+    };
+
+    private static readonly Option<bool> NoClients = new("--no-clients")
+    {
+        Description = "Move only the homes. Applications keep using the region, so start none of its consumers elsewhere",
     };
 
     /// <summary>`fed topic move`.</summary>
@@ -71,8 +76,8 @@ internal static class MoveCommands
     {
         var region = new Argument<string>("region") { Description = "The region to move all homes out of", CustomParser = RegionNames.Read };
         return new Command(
-            "drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay")
-            { region, To, OnlyTenant, WithClients }.WithMoveOptions()
+            "drain", "Moves all homes and applications out of a region, for maintenance. Topics without a mirror elsewhere stay")
+            { region, To, OnlyTenant, WithClients, NoClients }.WithMoveOptions()
             .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
                 parsed,
@@ -90,9 +95,9 @@ internal static class MoveCommands
         {
             Description = "Fail over even if the region does not answer. Records that only this region has are then missing. When it returns, it keeps them in a separate topic, which `fed moves` shows",
         };
-        return new Command("failover", "Makes other regions the home of a lost region's topics. A region that still answers hands them over without loss.")
+        return new Command("failover", "Moves a lost region's homes and applications. A region that still answers hands them over without loss.")
             {
-                region, cluster, To, acceptLoss, OnlyTenant, WithClients, PlanCommand.Build(),
+                region, cluster, To, acceptLoss, OnlyTenant, WithClients, NoClients, PlanCommand.Build(),
             }
             .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
@@ -102,11 +107,14 @@ internal static class MoveCommands
                 cancel));
     }
 
+    internal static void Print(MoveList moves, string format) =>
+        Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
+
     internal static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
     {
         await Differences.OfMoveAsync(client, body, cancel).ConfigureAwait(false);
         var (moves, code) = await BeginAsync(client, body, cancel).ConfigureAwait(false);
-        Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
+        Print(moves, format);
         Explain(moves);
         foreach (var topic in moves.Staying ?? [])
         {
@@ -141,7 +149,7 @@ internal static class MoveCommands
             {
                 var (moves, code) = await client.SendAsync(MoveCalls.List(parsed.GetValue(tenant), evidence: true), cancel)
                     .ConfigureAwait(false);
-                Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
+                Print(moves, format);
                 Output.SayIfEmpty(parsed, moves.Moves, "No home is moving, and no topic got its home by a failover.");
                 Explain(moves);
                 foreach (var fork in (moves.Forks ?? []).Where(fork => fork.State != "lost" && !Array.Exists(moves.Moves, move =>
@@ -163,8 +171,13 @@ internal static class MoveCommands
             throw new CliException("a tenant is on one cluster of a region: use --tenant or --cluster", ExitCode.Usage);
         }
 
-        return parsed.GetValue(WithClients)
-            ? Clients.SwitchRun.WithHomesAsync(client, body, parsed, format, cancel) : MoveAsync(client, body, format, cancel);
+        return (parsed.GetValue(WithClients), parsed.GetValue(NoClients)) switch
+        {
+            (true, true) => throw new CliException("use --clients or --no-clients, not both", ExitCode.Usage),
+            (true, _) => Clients.SwitchRun.WithHomesAsync(client, body, parsed, format, cancel),
+            (_, true) => MoveAsync(client, body, format, cancel),
+            _ => Clients.SwitchRun.AfterHomesAsync(client, body, parsed, format, cancel),
+        };
     }
 
     /// <summary>The region may be lost, or the request may time out, after some homes have moved.</summary>

@@ -81,22 +81,17 @@ internal static class PlanCommand
             Output.Say(TerminalText.Of(line));
         }
 
-        var staying = Array.FindAll(plan.Clients, static clients => !clients.Follow);
-        if (staying.Length > 0)
-        {
-            var without = plan.Applications?.Any(static one => one.FollowsLoss == "cluster") == true
-                ? "If the gateways are lost too, and without" : "Without";
-            Output.Say($"{without} `fed clients standby`, clients of {plan.Region}'s gateways need another region in bootstrap.servers:");
-        }
-
-        foreach (var clients in staying)
+        // The lines above are about the same clients, and know more.
+        var described = (plan.Applications ?? []).Select(static one => (one.Tenant, one.Library, one.Version)).ToHashSet();
+        foreach (var clients in plan.Clients.Where(one => !one.Follow && !described.Contains((one.Tenant, one.Software, one.Version))))
         {
             var software = clients.Software.Length == 0 ? "a library that does not say its name" : $"{clients.Software} {clients.Version}";
-            Output.Say($"  {clients.Connections} {(clients.Connections == 1 ? "connection" : "connections")} of tenant {clients.Tenant} with {software}: " + clients.NeedRestart switch
+            var connections = clients.Connections == 1 ? "1 connection" : $"{clients.Connections} connections";
+            Output.Say($"{connections} of tenant {clients.Tenant} with {software}: " + clients.NeedRestart switch
             {
-                true => "have to be restarted",
-                false => "connect by themselves",
-                null => "may have to be restarted",
+                true => "have to be restarted with another region in bootstrap.servers",
+                false => "connect by themselves if bootstrap.servers has another region",
+                null => "may have to be restarted with another region in bootstrap.servers",
             });
         }
 

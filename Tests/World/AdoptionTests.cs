@@ -114,7 +114,7 @@ public sealed class AdoptionTests(ITestOutputHelper output) : IAsyncDisposable
         await UntilAsync("the mirror follows", () => Task.Run(() => Read(Tenant.Client("us"), "tiered").SequenceEqual(Stored("tiered"))));
         await _federation["eu"].KillAsync();
         _ordersAtRisk = _orders.Count + 1;
-        await FedAsync("failover --region eu --to us --accept-loss");
+        await FedAsync("failover --no-clients --region eu --to us --accept-loss");
         await OrdersContinueAsync();
         await WriteTimedAsync("us");
         await CommitAsync(Tenant.Client("us"), "reports", "timed", _timed[1]);
@@ -136,7 +136,7 @@ public sealed class AdoptionTests(ITestOutputHelper output) : IAsyncDisposable
 
         await RefusedAsync("mirror remove connect-offsets --tenant legacy --region eu --yes", $"offset {AfterGap}", "--no-way-back");
         await UntilAsync("eu follows", async () => (await TryAsync("mirror verify --tenant legacy")).ExitCode == 0);
-        await FedAsync("region drain us --to eu --accept-wait");
+        await FedAsync("region drain --no-clients us --to eu --accept-wait");
         await OrdersContinueAsync();
 
         // A home whose brokers have another default keeps the former one as the topic's own setting.

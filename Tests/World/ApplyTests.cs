@@ -17,7 +17,7 @@ public sealed class ApplyTests(TwoRegions world) : IDisposable
     [Fact]
     public async Task A_folder_of_tenants_becomes_tenants_that_work()
     {
-        await WriteAsync("orders.yaml", "tenant: shop\nplan: small\nregions: [eu, us]\nquotas: { produce: 10 MB/s }\ntopics:\n  orders: { partitions: 2 }\ncredentials: [web]\n");
+        await WriteAsync("orders.yaml", "tenant: shop\nplan: small\nregions: [eu, us]\nquotas: { produce: 10 MB/s }\ntopics:\n  orders: { partitions: 2 }\ncredentials: [web]\nstandbys: []\n");
         await WriteAsync("billing.yaml", "tenant: billing\nquotas:\n  fetch: 10_000_000\n");
         var (_, plan, _) = await FedAsync("apply", "-f", _folder, "--dry-run");
         Assert.Contains("+ shop: quota produce: 10MB/s", plan, StringComparison.Ordinal);

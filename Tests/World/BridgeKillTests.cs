@@ -112,7 +112,7 @@ public sealed class BridgeKillTests(ITestOutputHelper output)
         using var refused = await PostAsync(us, "b");
         Assert.Equal(HttpStatusCode.ServiceUnavailable, refused.StatusCode);
 
-        await regions.FedAsync("us", "failover", "--region", "eu", "--accept-loss");
+        await regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss");
         Assert.Equal((0, 1, 2), (await WriteAsync(us, "a"), await WriteAsync(us, "b"), await WriteAsync(us, "c")));
         var truncated = await ReadAsync(us, cursor);
         Assert.Equal("truncated", (string?)truncated["reason"]);

@@ -59,7 +59,7 @@ public sealed class BundleCutTests
         // The broker would restore them from its journal. After a kill, the other segments are complete without it.
         Array.ForEach(Directory.GetFiles(regions["us"][1].DataFolder, "*.journal", SearchOption.AllDirectories), File.Delete);
         await Task.WhenAll(regions["us"].StartAsync(), regions["ap"].StartAsync());
-        await regions.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss");
+        await regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--to", "us", "--accept-loss");
         Assert.Equal(3, CommittedOffset(regions.Gateway("us")));
         using var moved = Transfer(regions.Gateway("us"), "bank-new", 4);
         Assert.Equal(["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new"], Read(regions.Gateway("us"), Debits, 4));

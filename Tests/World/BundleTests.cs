@@ -47,7 +47,7 @@ public sealed class BundleTests
         Assert.Equal(2, Replicas.ReadAll(regions.Gateway("ap"), "billing-changelog", partitions: 1, atLeast: 2).Count);
 
         await regions["us"].KillAsync();
-        await regions.FedAsync("eu", "failover", "--region", "us", "--to", "eu", "--accept-loss");
+        await regions.FedAsync("eu", "failover", "--no-clients", "--region", "us", "--to", "eu", "--accept-loss");
         var topics = JsonSerializer.Deserialize<TopicList>(await regions.FedAsync("eu", "topic", "list", "--federated", "-o", "json"), JsonSerializerOptions.Web)!.Topics;
         Assert.Equal(["eu", "eu", "eu"], topics.Where(static topic => topic.Name != "_schemas").Select(static topic => topic.Home));
         var log = await regions.FedAsync("eu", "topic", "describe", "__bundle_commits.billing-");

@@ -40,7 +40,7 @@ public sealed class EncryptedFieldsTests : IAsyncDisposable
         await _regions["eu"].KillAsync();
         await ExpectAsync(_owner, Registry("us"), mirrored, "first card", "first card");
 
-        await _regions.FedAsync("us", "failover", "--region", "eu", "--accept-loss");
+        await _regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss");
         await WriteAsync("us", "second card", daysAhead: 2);
         foreach (var topic in Clients)
         {

@@ -33,7 +33,7 @@ public sealed class FailoverTests
         await writing.CancelAsync();
         await writer;
 
-        var failover = await MoveAsync(regions, "failover", "--region", "eu", "--accept-loss");
+        var failover = await MoveAsync(regions, "failover", "--no-clients", "--region", "eu", "--accept-loss");
         Assert.Equal(("done", "possible"), (failover.GetProperty("state").GetString(), failover.GetProperty("loss").GetString()));
         var risk = failover.GetProperty("atRisk").EnumerateArray().ToDictionary(r => r.GetProperty("partition").GetInt32(), r => r.GetProperty("from").GetInt64());
         Write(regions.Gateway("us"), "us", acknowledged, CancellationToken.None, count: 1000);
@@ -110,7 +110,7 @@ public sealed class FailoverTests
         regions.Ledger = "eu";
         await regions["eu"].KillAsync();
         await regions["eu"].StartAsync();
-        await regions.FedAsync("eu", "failover", "--region", "us", "--accept-loss");
+        await regions.FedAsync("eu", "failover", "--no-clients", "--region", "us", "--accept-loss");
         Assert.True(await IsWrittenAsync(regions, "eu", "orders", "after"));
 
         // The lost region returns with the new configuration. It follows the ledger of eu, and becomes a mirror.

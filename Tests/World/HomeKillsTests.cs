@@ -69,7 +69,7 @@ public sealed class HomeKillsTests(ThreeRegions world, ITestOutputHelper output)
 
             var copied = await Replicas.EndsAsync(regions.Gateway(next), Topic, Partitions, regions.Logs);
             var started = Stopwatch.GetTimestamp();
-            var moves = await regions.FedAsync(next, "failover", "--region", home, "--to", next, "--accept-loss", "-o", "json");
+            var moves = await regions.FedAsync(next, "failover", "--no-clients", "--region", home, "--to", next, "--accept-loss", "-o", "json");
             var asked = Stopwatch.GetElapsedTime(started);
             var report = JsonSerializer.Deserialize(moves, MoveJson.Default.MoveList)!.Moves.Single(static move => move.Topic == Topic);
             Assert.Equal(("done", next), (report.State, report.To));

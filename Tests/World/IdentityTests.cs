@@ -50,7 +50,7 @@ public sealed class IdentityTests
         // The registry writes a snapshot when it stops.
         await regions["eu"][1].StopAsync();
         await regions["us"].StartAsync();
-        await regions.FedAsync("us", "failover", "--region", "eu", "--accept-loss");
+        await regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss");
         await WriteAsync(regions, "us", Values("new", 10));
         var (id, _) = await inUs.RegisterAsync("new", new { schema = "\"string\"" });
         Assert.NotEqual(lost, id);

@@ -359,7 +359,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         }
 
         await _eu.KillAsync();
-        await Wait.UntilAsync(async () => (await FedAsync("failover", "--region", "eu", "--to", "us", "--accept-loss")).Output.Contains("orders", StringComparison.Ordinal), () => "no failover");
+        await Wait.UntilAsync(async () => (await FedAsync("failover", "--no-clients", "--region", "eu", "--to", "us", "--accept-loss")).Output.Contains("orders", StringComparison.Ordinal), () => "no failover");
         JsonElement report = default;
         await Wait.UntilAsync(async () => (report = await MoveAsync("moves")).GetProperty("state").GetString() == "done", () => $"{report}");
         Assert.Equal("possible", report.GetProperty("loss").GetString());

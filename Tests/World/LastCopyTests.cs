@@ -154,7 +154,7 @@ public sealed class LastCopyTests
         await WriteAsync(tenant.Client("eu"), "history", 100, ageDays: 30);
         Assert.Equal("-1", (await admin.DescribeConfigsAsync([topic]))[0].Entries[Retention].Value);
 
-        await FedAsync(federation, "region drain eu");
+        await FedAsync(federation, "region drain --no-clients eu");
         var settings = (await admin.DescribeConfigsAsync([topic]))[0].Entries.Values;
         var own = Assert.Single(settings, static setting => setting.Source == ConfigSource.DynamicTopicConfig);
         Assert.Equal((Retention, "-1"), (own.Name, own.Value));

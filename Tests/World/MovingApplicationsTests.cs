@@ -19,7 +19,7 @@ public sealed class MovingApplicationsTests
         await RefusedMoveAsync(regions);
         await MoveJobAsync(regions, job, "output", "topic", "move", "output", "--to", "us");
         await regions.FedAsync("us", "bundle", "create", "app", "--prefix", "app-", "--home", "eu", "--mirror", "us");
-        await MoveJobAsync(regions, job, "app-output", "region", "drain", "eu");
+        await MoveJobAsync(regions, job, "app-output", "region", "drain", "--no-clients", "eu");
     }
 
     [Fact(Explicit = true)]
@@ -51,7 +51,7 @@ public sealed class MovingApplicationsTests
         var former = Array.ConvertAll(protocols, protocol => ConsumeTo(regions.Gateway("eu"), protocol, 10));
         await regions["eu"].KillAsync();
         Array.ForEach(former, static member => member.Dispose());
-        await regions.FedAsync("us", "failover", "--region", "eu", "--accept-loss");
+        await regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss");
         foreach (var protocol in protocols)
         {
             using var member = ConsumeTo(regions.Gateway("us"), protocol, 110);
@@ -60,7 +60,7 @@ public sealed class MovingApplicationsTests
 
         // The drain is refused until eu has compared its log with that of us.
         await regions["eu"].StartAsync();
-        await Wait.UntilAsync(async () => (await FedAsync(regions, "region", "drain", "us")).ExitCode == 0, () => regions.Output);
+        await Wait.UntilAsync(async () => (await FedAsync(regions, "region", "drain", "--no-clients", "us")).ExitCode == 0, () => regions.Output);
         foreach (var protocol in protocols)
         {
             using var back = Consumer(regions.Gateway("eu"), protocol);

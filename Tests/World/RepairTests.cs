@@ -28,7 +28,7 @@ public sealed class RepairTests
         using var ahead = ConsumerAt(regions, "us", offset: 20);
         using var invalid = ConsumerAt(regions, "us", offset: 1000);
         Assert.Equal(10, Replicas.ReadAll(regions.Gateway("us"), Topic, partitions: 1, atLeast: 10).Count);
-        await regions.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss");
+        await regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--to", "us", "--accept-loss");
         Assert.Equal("20", ahead.Consume(Wait.Limit)?.Message.Value);
         Assert.Equal(ErrorCode.Local_AutoOffsetReset, Assert.Throws<ConsumeException>(() => invalid.Consume(Wait.Limit)).Error.Code);
         await WriteAsync(regions, "us", count: 1, mirror: "ap");

@@ -145,7 +145,7 @@ internal sealed class StoredFederation(FederationProcess federation)
         await RestartAsync("us");
         Write(Client("us"), "forked");
         await RestartAsync("eu");
-        await FedAsync("failover --region us --accept-loss");
+        await FedAsync("failover --no-clients --region us --accept-loss");
         Write(Client("eu"), "forked");
         await RestartAsync();
         await UntilShownAsync("moves -o json", "\"kept\"");

@@ -48,7 +48,7 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
             await _federation["eu"].KillAsync();
         }
 
-        output.WriteLine(await _federation.FedAsync("us", "failover", "--region", "eu", "--accept-loss"));
+        output.WriteLine(await _federation.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss"));
         await using var again = await StartAsync("us", libraries);
         using (var producer = NewProducer("us"))
         {

@@ -51,7 +51,7 @@ public sealed class TenantsTests
         string[] all = ["_schemas", "orders", "payments"];
         Assert.Equal(all, await MoveAsync(federation, "us", "topic", "move", "*", "--tenant", "acme", "--to", "us"));
         await RegisterInAllRegionsAsync(federation, http, acme, schemas);
-        Assert.Equal(all, await MoveAsync(federation, "eu", "region", "drain", "us"));
+        Assert.Equal(all, await MoveAsync(federation, "eu", "region", "drain", "--no-clients", "us"));
         await RegisterInAllRegionsAsync(federation, http, acme, schemas);
     }
 

@@ -30,7 +30,7 @@ public sealed class TransactionRegionsTests
         second.CommitTransaction(Wait.Limit);
         using var lost = Begin(regions.Gateway("eu"), "lost", "open at the failover");
         await regions["eu"].KillAsync();
-        await MoveAsync(regions, "failover", "--region", "eu", "--accept-loss");
+        await MoveAsync(regions, "failover", "--no-clients", "--region", "eu", "--accept-loss");
         JsonElement report = default;
         await Wait.UntilAsync(
             async () => (report = await MoveAsync(regions, "moves")).ToString().Contains("has aborted 1, with records from offset 8 on", StringComparison.Ordinal),

@@ -65,7 +65,7 @@ public sealed class TransfersTests(ITestOutputHelper output) : IAsyncDisposable
         await _running["eu"].DisposeAsync();
         _running.Clear();
         _federation["us"][1].Thaw();
-        output.WriteLine(await _federation.FedAsync("us", "failover", "--region", "eu", "--accept-loss"));
+        output.WriteLine(await _federation.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss"));
         await RestartClientAsync("us");
         await UntilAllCommitAsync();
         await KillClientsAsync();

@@ -47,7 +47,7 @@ public sealed class UpgradeTests
                 await federation.FedAsync(home, "topic", "move", Topic, "--to", upgraded);
             }
 
-            await federation.FedAsync(upgraded, "region", "drain", upgraded);
+            await federation.FedAsync(upgraded, "region", "drain", "--no-clients", upgraded);
             var machine = federation[upgraded][1];
             Assert.Equal(0, await machine.StopAsync());
             machine.Programs = null;

@@ -13,15 +13,39 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
 
     private TextWriter Error => parsed.InvocationConfiguration.Error;
 
-    /// <summary>Moves the homes out of a region, and then its clients.</summary>
+    /// <summary>Moves the homes out of a region, and then the clients that would work elsewhere.</summary>
+    public static async Task<int> AfterHomesAsync(
+        ControlClient client, MoveBody move, ParseResult parsed, string format, CancellationToken cancel)
+    {
+        var (run, code) = (new SwitchRun(client, ClientCalls.SwitchOf(move), parsed, format: null), ExitCode.Ok);
+        CliException? noHome = null;
+        try
+        {
+            code = await MoveCommands.MoveAsync(client, move, format, cancel).ConfigureAwait(false);
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            // After an automatic failover, the region has no homes, but may still have clients.
+            noHome = e;
+        }
+
+        var list = await run.SendAsync(ClientCalls.Follow(move), cancel).ConfigureAwait(false);
+        var switched = list.Switches is [] ? ExitCode.Ok : run.Print(list);
+        if (noHome is not null)
+        {
+            run.Say(Array.TrueForAll(list.Switches, static one => one.State == "stays") ? throw noHome : noHome.Message);
+        }
+
+        var only = move.Tenant is null ? "" : $" --tenant {move.Tenant}";
+        run.Say($"`fed failback --region {move.From}{only}` brings the homes and the applications back.");
+        return code == ExitCode.Ok ? switched : code;
+    }
+
+    /// <summary>Moves the homes out of a region, and then all its clients.</summary>
     public static async Task<int> WithHomesAsync(
         ControlClient client, MoveBody move, ParseResult parsed, string format, CancellationToken cancel)
     {
-        var body = new ClientRuleBody("switch")
-        {
-            From = move.From, Cluster = move.Cluster, To = move.To, Force = move.Failover, SkipUnreachable = move.AcceptLoss,
-            Tenant = move.Tenant,
-        };
+        var body = ClientCalls.SwitchOf(move) with { Force = move.Failover };
         var run = new SwitchRun(client, body, parsed, format: null);
         if (!move.Failover)
         {
@@ -74,9 +98,11 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
         _ => "would follow",
     };
 
-    private async Task<SwitchList> SendAsync(ClientRuleBody sent, CancellationToken cancel)
+    private Task<SwitchList> SendAsync(ClientRuleBody sent, CancellationToken cancel) => SendAsync(ClientCalls.SetRule(sent), cancel);
+
+    private async Task<SwitchList> SendAsync(ControlCall<SwitchList> call, CancellationToken cancel)
     {
-        var (list, _) = await client.SendAsync(ClientCalls.SetRule(sent), cancel).ConfigureAwait(false);
+        var (list, _) = await client.SendAsync(call, cancel).ConfigureAwait(false);
         foreach (var change in list.Switches)
         {
             var obstacles = change.Clients
@@ -110,6 +136,7 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
             Say(state switch
             {
                 "refused" => $"fed: the clients of {tenant} stay where they are: {reason}",
+                "stays" => $"the clients of {tenant} stay where they are: {reason}",
                 "planned" => $"{tenant}: this would work. Nothing was changed",
                 "running" => $"{tenant}: the switch continues; `fed clients rules --tenant {tenant}` shows its result",
                 _ => $"{tenant}: done; `fed clients rules --tenant {tenant}` shows what applies now",

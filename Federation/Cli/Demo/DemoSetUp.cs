@@ -18,6 +18,9 @@ internal sealed class DemoSetUp(ControlClient client, IReadOnlyList<string> regi
         var homes = present.Topics.ToDictionary(static topic => topic.Name, static topic => topic.Home);
         TopicWish[] missing = [.. tenant.Topics.Where(topic => !homes.ContainsKey(topic.Name)).Select(WishOf)];
         var wish = new TenantWish { Name = tenant.Name, Plan = known is null ? tenant.Plan : null, Acls = known is null ? tenant.Acls : null, Topics = missing };
+
+        // The story's applications use several regions with one credential.
+        wish = wish with { Standbys = known is null ? [] : null };
         var (result, _) = await client.SendAsync(TenantCalls.Apply(new() { Tenants = [wish] }), cancel).ConfigureAwait(false);
         if (result.Problems.Select(static problem => problem.Message).Concat(result.Pending).ToList() is [_, ..] problems)
         {

@@ -51,6 +51,7 @@ internal static class ApplyCommand
 
                 wishes.SelectMany(static w => QuotaCommands.WithoutEffect(w.Quotas)).Distinct().ToList().ForEach(Output.Say);
                 plan.Pending.ToList().ForEach(Output.Say);
+                Array.ForEach(plan.Warnings ?? [], client.Warnings.Enqueue);
                 var code = plan.Pending.Length > 0 ? ExitCode.Partial : ExitCode.Ok;
                 if (parsed.GetValue(dryRun) || plan.Changes.Length == 0)
                 {
@@ -134,6 +135,7 @@ internal static class ApplyCommand
         {
             Changes = [.. first.Changes, .. second.Changes],
             Pending = [.. first.Pending.Union(second.Pending)],
+            Warnings = first.Warnings is null ? second.Warnings : [.. first.Warnings, .. second.Warnings ?? []],
             Problems = [.. first.Problems, .. second.Problems.Select(problem => problem with { Tenant = half + problem.Tenant })],
         };
     }

@@ -175,6 +175,7 @@ internal sealed partial class TenantFile
         Dictionary<string, string[]>? grants = null;
         TopicWish[]? topics = null;
         BundleWish[]? bundles = null;
+        StandbyWish[]? standbys = null;
         AclBody[]? acls = null;
         ApplicationLimits[]? applications = null;
         Dictionary<string, Dictionary<string, string>>? topicPolicies = null;
@@ -194,6 +195,7 @@ internal sealed partial class TenantFile
             ["application-quotas"] = value => applications = [.. Items(value, "application-quotas", "{application: app, produce: 1MB/s}").Select(Application)],
             ["topics"] = value => topics = [.. Entries(value, "topics").Select(e => Topic(e.Name, e.Value))],
             ["bundles"] = value => bundles = [.. Entries(value, "bundles").Select(e => Bundle(e.Name, e.Value))],
+            ["standbys"] = value => standbys = [.. Items(value, "standbys", "{region: eu, standby: us}").Select(Standby)],
             ["acls"] = value => acls = Acls(value),
             ["grants"] = value =>
                 grants = Entries(value, "grants").ToDictionary(static e => e.Name, e => List(e.Value, $"grants/{e.Name}")),
@@ -212,7 +214,7 @@ internal sealed partial class TenantFile
             {
                 Name = tenant, Plan = plan, Regions = regions, Clusters = clusters, Quotas = quotas, ApplicationQuotas = applications, Topics = topics, Credentials = credentials,
                 Principals = principals.Count > 0 ? principals : null, Acls = acls, Policies = policies, TopicPolicies = topicPolicies, Bundles = bundles,
-                Grants = grants, Attachments = attachments,
+                Grants = grants, Attachments = attachments, Standbys = standbys,
             };
             _tenants.Add(new(_file, wish, _lines));
         }
@@ -304,6 +306,18 @@ internal sealed partial class TenantFile
         }
 
         return [.. names];
+    }
+
+    private StandbyWish Standby((string Path, YamlNode Node) item)
+    {
+        string? principal = null, region = null, standby = null;
+        Each(item.Node, $"{item.Path}/", new()
+        {
+            ["principal"] = value => principal = Text(value, "a principal"),
+            ["region"] = value => region = Text(value, "a region") is { } name ? RegionNames.Of(name) : null,
+            ["standby"] = value => standby = Text(value, "a region") is { } name ? RegionNames.Of(name) : null,
+        });
+        return new(principal, region, standby);
     }
 
     private ApplicationLimits Application((string Path, YamlNode Node) item)

@@ -34,7 +34,7 @@ internal static class TenantUsages
         "audit" or "bundle list" or "clients list" or "clients rules" or "dlq list" or "doctor" or "drill list" or "export" or "group list"
             or "mirror processes" or "mirror status" or "mirror verify" or "moves" or "quota show" or "tenant moves" or "topic list"
             or "topic grants" or "traffic" or "usage" => TenantUsage.Filter,
-        "apply" or "clients switch" or "failover" or "failover plan" or "region drain" or "restore" => TenantUsage.Wide,
+        "apply" or "clients switch" or "failover" or "failover plan" or "failback" or "region drain" or "restore" => TenantUsage.Wide,
         "client-config" or "profile create" or "profile set" => TenantUsage.Explicit,
 
         // A list of tenants grants rights, as in `fed operator`.

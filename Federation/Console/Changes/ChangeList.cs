@@ -78,6 +78,7 @@ internal static class ChangeList
         ["/console/tenants/set-follow"] = Plain(ClientChanges.Follow),
         ["/console/failover/drain"] = static (visit, form) => HomeChanges.LeaveRegionAsync(visit, form, isFailover: false),
         ["/console/failover/start"] = static (visit, form) => HomeChanges.LeaveRegionAsync(visit, form, isFailover: true),
+        ["/console/failover/back"] = Plain(HomeChanges.Failback),
         ["/console/failover/cancel-move"] = Plain(static (visit, _) => HomeChanges.CancelMove(visit)),
         ["/console/failover/reconcile"] = Plain(static (visit, _) => HomeChanges.SettleFork(visit, isDiscarded: false)),
         ["/console/failover/discard"] = Plain(static (visit, _) => HomeChanges.SettleFork(visit, isDiscarded: true)),

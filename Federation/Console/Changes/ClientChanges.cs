@@ -80,12 +80,14 @@ internal static class ClientChanges
         };
     }
 
-    private static async Task<Outcome> SendAsync(Visit visit, ClientRuleBody body)
+    private static Task<Outcome> SendAsync(Visit visit, ClientRuleBody body) => SendAsync(visit, ClientCalls.SetRule(body), body.DryRun);
+
+    public static async Task<Outcome> SendAsync(Visit visit, ControlCall<SwitchList> call, bool isDryRun)
     {
-        var switches = (await visit.Api.SendAsync(ClientCalls.SetRule(body))).Value.Switches;
+        var switches = (await visit.Api.SendAsync(call)).Value.Switches;
         var clients = switches.SelectMany(static change => change.Clients.Select(client => (change.Tenant, Client: client))).ToList();
-        var open = Array.FindAll(switches, static change => change.State is not ("done" or "planned"));
-        var headline = (body.DryRun, open.Length) switch
+        var open = Array.FindAll(switches, static change => change.State is not ("done" or "planned" or "stays"));
+        var headline = (isDryRun, open.Length) switch
         {
             (true, 0) => $"{Show.Count(clients.Count, "connected application")} would change regions",
             (true, _) => $"this would be refused for {Show.Count(open.Length, "tenant")}",
@@ -97,7 +99,8 @@ internal static class ClientChanges
             IsComplete = open.Length == 0,
             Notes =
             [
-                .. open.Select(static change => $"{change.Tenant}: {Show.State(change.State, change.Reason)}"),
+                .. switches.Where(static change => change.State is not ("done" or "planned"))
+                    .Select(static change => $"{change.Tenant}: {Show.State(change.State, change.Reason)}"),
                 .. switches.SelectMany(static change => change.Notes.Select(note => $"{change.Tenant}: {note}")),
             ],
         }.WithTable("Tenant|Principal|Client id|Move|State", clients, row =>
@@ -107,7 +110,7 @@ internal static class ClientChanges
         {
             { Obstacles: [_, ..] } => $"cannot follow: {string.Join("; ", client.Obstacles)}",
             { HasArrived: true } => "followed",
-            _ => body.DryRun ? "can follow" : "not seen there yet",
+            _ => isDryRun ? "can follow" : "not seen there yet",
         };
     }
 }

@@ -34,12 +34,14 @@ internal static class HomeChanges
         var accepts = isFailover
             ? form.Check("accept-loss", "Accept the loss of records", $"Needed if {region} does not answer. Records that only it has are missing until it returns with its disks.")
             : AcceptsWait(form);
-        var description = isFailover ? "Other regions become the home of its topics. If it still answers, it hands them over without loss."
-            : "This moves the homes of all its topics to other regions, for maintenance. No record is lost.";
+        var leaves = form.Check("no-clients", "Move only the homes", $"Applications keep using {region}. Start no consumer elsewhere.");
+        var description = isFailover ? "Its homes and applications go to other regions. If it still answers, no record is lost."
+            : "This moves all its homes and applications to other regions, for maintenance. No record is lost.";
         return new(isFailover ? $"Fail over {region}" : $"Drain {region}", description, isFailover ? "Fail over" : "Drain region", Address.Of($"/console/failover?region={region}"))
         {
-            Command = isFailover ? new FedCommand("failover").With("--region", region).With("--to", to).WithFlag("--accept-loss", accepts)
-                : new FedCommand("region drain", region).With("--to", to).WithFlag("--accept-wait", accepts),
+            Command = (isFailover ? new FedCommand("failover").With("--region", region).With("--to", to).WithFlag("--accept-loss", accepts)
+                : new FedCommand("region drain", region).With("--to", to).WithFlag("--accept-wait", accepts))
+                .WithFlag("--no-clients", leaves),
             IsOfFederation = true,
             Confirmation = region,
             Preview = async () =>
@@ -59,8 +61,45 @@ internal static class HomeChanges
                     ],
                 };
             },
-            Run = () => SendAsync(visit, new() { From = region, To = to, Failover = isFailover, AcceptLoss = isFailover && accepts, AcceptWait = !isFailover && accepts ? true : null }),
+            Run = async () =>
+            {
+                var move = new MoveBody
+                {
+                    From = region, To = to, Failover = isFailover, AcceptLoss = isFailover && accepts,
+                    AcceptWait = !isFailover && accepts ? true : null,
+                };
+                var homes = await SendAsync(visit, move);
+                return leaves ? homes : Joined(homes, await ClientChanges.SendAsync(visit, ClientCalls.Follow(move), isDryRun: false));
+            },
         };
+    }
+
+    public static Change Failback(Visit visit, Form form)
+    {
+        var region = visit.Need("region");
+        var move = new MoveBody { To = region, Back = true, AcceptWait = AcceptsWait(form) ? true : null };
+        const string Description = "This returns the homes and applications that a failover or a drain has taken. No record is lost.";
+        return new($"Fail back to {region}", Description, "Fail back", Address.Of($"/console/failover?region={region}"))
+        {
+            Command = new FedCommand("failback").With("--region", region).WithFlag("--accept-wait", move.AcceptWait == true),
+            IsOfFederation = true,
+            Confirmation = region,
+            Preview = async () =>
+            {
+                var moves = await PlanAsync();
+                return new Outcome($"{Show.Count(moves.Length, "topic")} would return").WithTable(
+                    "Tenant|Topic|Home|Mirror", moves, static one => [one.Tenant, one.Topic, one.From, one.Reason ?? one.State]);
+            },
+            Run = async () =>
+            {
+                var homes = await PlanAsync() is [] ? new($"No home is away from {region}") : await SendAsync(visit, move);
+                var back = ClientCalls.SetRule(new("back") { From = region });
+                return !homes.IsComplete ? homes
+                    : Joined(homes, await ClientChanges.SendAsync(visit, back, isDryRun: false)) with { Next = ("Show the forks", Losses) };
+            },
+        };
+
+        async Task<MoveResource[]> PlanAsync() => (await visit.Api.SendAsync(MoveCalls.Begin(move with { DryRun = true }))).Value.Moves;
     }
 
     public static Change CancelMove(Visit visit)
@@ -116,7 +155,7 @@ internal static class HomeChanges
     public static async Task<Outcome> SendAsync(Visit visit, MoveBody body)
     {
         // The answer depends on the old homes, so ask first. The route takes no bundle.
-        var lacking = body.Bundle is null ? await visit.Api.TryGetAsync(MoveCalls.Differences(body)) : null;
+        var lacking = body is { Bundle: null, Back: null } ? await visit.Api.TryGetAsync(MoveCalls.Differences(body)) : null;
         var (list, _, warnings) = await visit.Api.SendAsync(MoveCalls.Begin(body));
         var done = list.Moves.Count(static move => move.State == "done");
         return new(done == list.Moves.Length ? $"{Show.Count(done, "topic")} {(done == 1 ? "has" : "have")} a new home" : $"Only {done} of {list.Moves.Length} moves are done")
@@ -137,4 +176,10 @@ internal static class HomeChanges
             Next = body.Failover ? ("Show the loss report", Losses) : done < list.Moves.Length ? ("Show the moves", Failover) : null,
         };
     }
+
+    private static Outcome Joined(Outcome homes, Outcome clients) => homes with
+    {
+        IsComplete = homes.IsComplete && clients.IsComplete,
+        Notes = [.. homes.Notes, $"Applications: {clients.Headline}.", .. clients.Notes],
+    };
 }

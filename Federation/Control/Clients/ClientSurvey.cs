@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Federation.Control.Groups;
 using Federation.Control.Measurements;
 using Federation.Control.Regions;
@@ -12,6 +13,9 @@ namespace Federation.Control.Clients;
 /// <summary>Asks all regions for their applications, and forecasts whether they would follow. It needs no quorum. Thread-safe.</summary>
 internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf)
 {
+    /// <summary>The connected applications in each region's last answer about all tenants.</summary>
+    private readonly ConcurrentDictionary<string, List<ClientApplication>> _lastSeen = new();
+
     /// <summary>Also lists those that were connected in the last minutes. Gateways without their cluster close connections.</summary>
     public bool WithRecent { get; init; }
 
@@ -29,11 +33,18 @@ internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegio
         return new([.. outlooks.Select(Describe)], unknown);
     }
 
-    /// <summary>The doctor's findings. It asks no region unless a tenant's clients should follow a failover.</summary>
-    public async Task<IEnumerable<Finding>> ExamineAsync(Audience audience, CancellationToken cancel) =>
-        ClientChecks.Following(ledger.Image, audience) is [_, ..] tenants
-            ? ClientChecks.Of((await ReadAsync(new(tenants), region: null, to: null, cancel).ConfigureAwait(false)).Outlooks, audience)
-            : [];
+    /// <summary>Asks all regions, so that their applications can be listed when they no longer answer.</summary>
+    public Task RememberAsync(CancellationToken cancel) =>
+        Task.WhenAll(ledger.Image.Regions.Keys.Select(region => AskAsync(region, tenant: null, cancel)));
+
+    /// <summary>The doctor's findings. It asks no region unless a tenant's clients should follow a failover, or could.</summary>
+    public async Task<IEnumerable<Finding>> ExamineAsync(Audience audience, CancellationToken cancel)
+    {
+        var unprepared = ClientChecks.Unprepared(ledger.Image, audience);
+        List<string> tenants = [.. ClientChecks.Following(ledger.Image, audience).Union(unprepared.Keys)];
+        var outlooks = tenants is [] ? [] : (await ReadAsync(new(tenants), region: null, to: null, cancel).ConfigureAwait(false)).Outlooks;
+        return [.. ClientChecks.Of(outlooks, audience), .. ClientChecks.WithoutStandby(unprepared, outlooks)];
+    }
 
     private static ApplicationResource Describe(ClientOutlook outlook)
     {
@@ -73,6 +84,17 @@ internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegio
                select outlook,
         ];
 
+        // The applications of a lost region are stranded until another one serves them.
+        var running = answers.SelectMany(static one => one.Clients?.Applications ?? []).Where(static one => one.Connections > 0)
+            .Select(static one => (one.Tenant, one.Principal, one.ClientId)).ToHashSet();
+        outlooks.AddRange(
+            from answer in answers
+            where answer.Clients is null && (region ?? answer.Region) == answer.Region
+            from client in _lastSeen.GetValueOrDefault(answer.Region) ?? []
+            where audience.Sees(client.Tenant) && !running.Contains((client.Tenant, client.Principal, client.ClientId))
+            let forecast = new FollowForecast(image, (client.Tenant, client.Principal, answer.Region), to, static _ => null)
+            select forecast.OfStranded(client));
+
         // A reason may have the names and addresses of the federation's machines.
         bool Matters(string name) => (region ?? name) == name || outlooks.Exists(one => one.To == name);
         var unknown = answers.Where(one => one.Problem is not null && Matters(one.Region))
@@ -87,6 +109,11 @@ internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegio
         {
             var peer = peerOf(new(region)) ?? throw new IOException("no process of it is known");
             var clients = (await peer.MeasureAsync(new MeasureCall.ReadApplications(tenant), cancel).ConfigureAwait(false)).Clients;
+            if (tenant is null && clients is not null)
+            {
+                _lastSeen[region] = [.. clients.Applications.Where(static one => one.Connections > 0)];
+            }
+
             return (region, clients, clients switch
             {
                 { Silent: [_, ..] silent } => $"the gateways of {string.Join(", ", silent)} do not report, or have an older version",

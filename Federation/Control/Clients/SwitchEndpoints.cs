@@ -27,13 +27,14 @@ internal static class SwitchEndpoints
                 [.. routed.Select(static one => NoteOf(one.Key, one.Value.Clients!)).OfType<string>()]);
             return Results.Json(list, SwitchJson.Default.ClientRuleList);
         }).Produces<ClientRuleList>().For(Scope.Filtered);
-        app.MapPost(Path, (Caller caller, ClientRuleBody body, CancellationToken cancel) =>
-            ChangeAsync(control, caller, body with { Tenant = caller.Choose(body.Tenant) }, cancel))
+        app.MapPost(Path, (Caller caller, ClientRuleBody body, bool? leaveHarmed, CancellationToken cancel) =>
+            ChangeAsync(control, caller, body with { Tenant = caller.Choose(body.Tenant) }, leaveHarmed == true, cancel))
             .ProducesChange<SwitchList>().For(Scope.Filtered);
     }
 
     /// <summary>202 unless all changes are done. A dry run also describes a switch that would be refused with 409.</summary>
-    private static async Task<IResult> ChangeAsync(ControlNode control, Caller caller, ClientRuleBody body, CancellationToken cancel)
+    private static async Task<IResult> ChangeAsync(
+        ControlNode control, Caller caller, ClientRuleBody body, bool leavesHarmed, CancellationToken cancel)
     {
         if (body.Tenant is { } tenant)
         {
@@ -45,10 +46,10 @@ internal static class SwitchEndpoints
             throw RefusedException.Forbidden("--skip-unreachable gives up a region; ask an operator of the whole federation");
         }
 
-        var (request, effects) = (new SwitchRequest(body), control.Moves.Effects);
+        var (request, effects) = (new SwitchRequest(body) { LeavesHarmed = leavesHarmed }, control.Moves.Effects);
         request.Check(effects.Ledger.Image);
         await RegionDriver.RunAsync(request.Run, effects, effects.Clock, cancel).ConfigureAwait(false);
-        if (body.Tenant is not null && request.Results[0].Refusal is { } refusal
+        if (body.Tenant is not null && request.Results is [{ Refusal: { } refusal }]
             && !(body.DryRun && refusal.Error == FederationError.Conflict))
         {
             throw RefusedException.Of(refusal);
@@ -61,7 +62,7 @@ internal static class SwitchEndpoints
             caller.NoteChanges(results.Where(static one => one.State is "done" or "running").Select(one => (one.Tenant, what)));
         }
 
-        var isComplete = body.DryRun || Array.TrueForAll(results, static one => one.State == "done");
+        var isComplete = body.DryRun || Array.TrueForAll(results, static one => one.State is "done" or "stays");
         return Results.Json(
             new SwitchList(results), SwitchJson.Default.SwitchList,
             statusCode: isComplete ? StatusCodes.Status200OK : StatusCodes.Status202Accepted);

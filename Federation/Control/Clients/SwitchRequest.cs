@@ -15,6 +15,12 @@ internal sealed class SwitchRequest(ClientRuleBody body)
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(38);
     private static readonly TimeSpan ArrivalLimit = TimeSpan.FromSeconds(8);
 
+    /// <summary>
+    /// The clients go with the homes of a drain or a failover: see <see cref="ClientPlan.LeavesHarmed"/>. A tenant without a topic in the
+    /// new region gets the state stays.
+    /// </summary>
+    public bool LeavesHarmed { get; init; }
+
     /// <summary>Each tenant's result, with its refusal if it has one.</summary>
     public List<(SwitchResource Result, FederationReply? Refusal)> Results { get; } = [];
 
@@ -28,6 +34,8 @@ internal sealed class SwitchRequest(ClientRuleBody body)
                 "name the tenant with --tenant. A switch with --from alone is for all tenants of that region",
             { Action: "switch", From: null, To: null } => "name the new region with --to, or end a switch with --back",
             { Cluster: not null } and not { Action: "switch", Tenant: null } => "`cluster` is only for a switch of all tenants",
+            not { Action: "switch", From: not null, Principal: null, Force: false } when LeavesHarmed =>
+                "`leaveHarmed` is only for a switch of all principals from one region, without `force`",
             { Action: "back", To: not null } => "--back takes no --to: the clients return to where they were",
             { Except: not null } and not { Action: "switch", Principal: null } => "--except is only for a switch of all principals",
             { Except: { } except } when except.Length > ClientRules.MaxRules || except.Any(string.IsNullOrEmpty) =>
@@ -49,11 +57,12 @@ internal sealed class SwitchRequest(ClientRuleBody body)
             tenants = machine.Image.Tenants.Tenants.Keys
                 .Where(tenant => ClientRouting.Of(machine.Image, tenant).Routes.Switches.Any(new ClientWish.Back(null, body.From).Ends));
         }
-        else if (body.Tenant is null)
+        else if (body.Tenant is null || LeavesHarmed)
         {
             var read = new ReadClients(new(body.From!), Tenant: null) { Limit = ClientHandOver.AnswerLimit / 2, MayFail = true };
             yield return read;
             tenants = RegionWishes.TenantsIn(machine.Image, body.From!, read.Failure is null ? read.Result.Applications : [])
+                .Where(tenant => tenant == (body.Tenant ?? tenant))
                 .Where(tenant => body.Cluster is null || machine.Image.PlacementOf(new(body.From!), tenant) == body.Cluster);
         }
 
@@ -61,7 +70,7 @@ internal sealed class SwitchRequest(ClientRuleBody body)
         Results.Sort(static (one, other) => string.CompareOrdinal(one.Result.Tenant, other.Result.Tenant));
     }
 
-    private static string Bare(string principal) =>
+    public static string Bare(string principal) =>
         principal.StartsWith(Acl.UserPrefix, StringComparison.Ordinal) ? principal[Acl.UserPrefix.Length..] : principal;
 
     private static IEnumerable<string> NotesOf(ClientRouting? result) => (result?.Removed ?? []).Select(static group =>
@@ -69,7 +78,14 @@ internal sealed class SwitchRequest(ClientRuleBody body)
 
     private IEnumerable<RegionCall> Run(RegionMachine machine, string tenant)
     {
-        if (WishOf(machine.Image, tenant) is not { } wish)
+        var wish = WishOf(machine.Image, tenant);
+        if (LeavesHarmed && (wish is not ClientWish.Switch away || !RegionWishes.HasTopicIn(machine.Image, tenant, body.From!, away.To)))
+        {
+            Results.Add((new(tenant, "stays", $"none of its topics is in {body.From} and in {body.To ?? "another region"}", [], []), null));
+            yield break;
+        }
+
+        if (wish is null)
         {
             var alone = FederationReply.Refused(FederationError.Conflict, $"tenant {tenant} has no other region than {body.From}");
             Results.Add((new(tenant, "refused", alone.Message, [], []), alone));
@@ -79,6 +95,7 @@ internal sealed class SwitchRequest(ClientRuleBody body)
         var plan = new ClientPlan(machine, tenant, wish)
         {
             IsForced = body.Force,
+            LeavesHarmed = LeavesHarmed,
             SkipsUnreachable = body.SkipUnreachable,
             CommitWaitMs = body.CommitWaitMs ?? ClientRules.DefaultCommitWaitMs,
         };

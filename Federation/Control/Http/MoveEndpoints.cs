@@ -107,6 +107,12 @@ internal static class MoveEndpoints
     private static async Task<IResult> MoveAsync(
         ControlNode control, Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel)
     {
+        if (body.DryRun == true)
+        {
+            var planned = await control.Moves.PlanBackAsync(body, cancel).ConfigureAwait(false);
+            return Results.Json(new MoveList(planned), MoveJson.Default.MoveList);
+        }
+
         await LocalTopicMoves.MirrorAsync(control, body, cancel).ConfigureAwait(false);
         var finding = staying == true ? StayingTopics.FindAsync(control, body, cancel) : Task.FromResult(new StayingTopics([], []));
         var (error, message, results) = await control.Moves.MoveAsync(body, cancel).ConfigureAwait(false);

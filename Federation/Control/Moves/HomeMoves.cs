@@ -61,9 +61,15 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         {
             IsFailover = body.Failover, AcceptsLoss = body.AcceptLoss, AcceptsWait = body.AcceptWait is true, Transactions = WaitOf(body),
         };
+        var isLeaving = body is { From: not null, Topics: null or [], Bundle: null };
         try
         {
-            await RegionDriver.RunAsync(request.Run, Effects, clock, cancel).ConfigureAwait(false);
+            // Producers do not wait for the first.
+            await Task.WhenAll(
+                PreferAsync(isLeaving ? PreferredHomes.BeforeLeaving(chosen) : [], cancel),
+                RegionDriver.RunAsync(request.Run, Effects, clock, cancel)).ConfigureAwait(false);
+            var choices = request.Outcomes.Where(move => !isLeaving && move.Refusal is null).Select(static move => (move.Topic, move.To));
+            await PreferAsync(PreferredHomes.AfterChoice(choices), cancel).ConfigureAwait(false);
         }
         catch (IOException e) when (request.Outcomes.Any(HasBegun))
         {
@@ -77,6 +83,28 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         return (FederationError.None, null, [.. results]);
     }
 
+    /// <summary>The moves of a failback, and whether their mirrors have caught up. Throws <see cref="RefusedException"/>.</summary>
+    internal async Task<MoveResource[]> PlanBackAsync(MoveBody body, CancellationToken cancel)
+    {
+        if ((WhyRefused(body) ?? (ledger.Image.Regions.ContainsKey(body.To!) ? null : ledger.Image.UnknownRegion(body.To))) is { } invalid)
+        {
+            throw Groups.RefusedException.Invalid(invalid);
+        }
+
+        var (topics, home) = (Matching(body), new RegionId(body.To!));
+        var reports = await ReadMirrorsAsync(topics, cancel).ConfigureAwait(false);
+        return
+        [
+            .. from topic in topics
+               let why = PreferredHomes.WhyBehind(topic, home, reports.Of(topic, home))
+               select new MoveResource
+               {
+                   Tenant = topic.Tenant.Name, Topic = topic.Name, From = topic.Home.Name, To = home.Name,
+                   State = why is null ? "ready" : "waiting", Reason = why,
+               },
+        ];
+    }
+
     /// <summary>Closes a topic's loss reports about a region.</summary>
     public ValueTask<FederationReply> CloseLossAsync(string tenant, string name, string region, CancellationToken cancel) =>
         ledger.ExecuteAsync(new FederationCommand.CloseLoss(tenant, name, region), cancel);
@@ -84,6 +112,21 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     /// <summary>Cancels a move, as long as the ledger does not name the new home.</summary>
     public ValueTask<FederationReply> CancelAsync(string tenant, string name, CancellationToken cancel) =>
         ledger.ExecuteAsync(new FederationCommand.CancelMove(tenant, name), cancel);
+
+    private async Task PreferAsync(IEnumerable<FederationCommand.PreferHome> commands, CancellationToken cancel)
+    {
+        try
+        {
+            foreach (var command in commands)
+            {
+                await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
+            }
+        }
+        catch (IOException)
+        {
+            // The ledger refuses this during a rolling upgrade, which needs drains. If it is unavailable, the moves fail with that reason.
+        }
+    }
 
     private static TransactionWait? WaitOf(MoveBody body)
     {
@@ -105,8 +148,12 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
 
     internal static string? WhyRefused(MoveBody body) =>
         body is { Failover: true, From: null } ? "a failover needs `from`: the region that is lost"
+        : body is { Back: true } and not { To: not null, From: null, Topics: null, Bundle: null, Failover: false }
+            ? "`back` needs `to`, and takes no `from`, `topics`, `bundle` or `failover`"
+        : body is { DryRun: true, Back: not true } ? "`dryRun` is only for `back`"
         : body is { Bundle: not null, Topics.Length: > 0 } ? "name either topics or a bundle"
-        : body is { Topics: null or [], Bundle: null, From: null, Tenant: null } ? "name the topics, their tenant, or the region to move them out of"
+        : body is { Topics: null or [], Bundle: null, From: null, Tenant: null, Back: not true }
+            ? "name the topics, their tenant, or the region to move them out of"
         : body.MaxPauseMs is < 0 or > TransactionWait.LongestPauseMs ? "--max-pause is a time from 0 to 15 minutes"
         : body.From is not null && body.From == body.To ? $"{body.To} is both the old and the new home"
         : null;
@@ -144,6 +191,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             (tenant is null || topic.Tenant.Name == tenant)
             && (body.Bundle is null || image.BundleOf(topic)?.Name == body.Bundle)
             && (body.From is null || topic.Home.Name == body.From)
+            && (body is not { Back: true, To: { } usual } || PreferredHomes.IsAwayFrom(image, topic, new(usual)))
             && (body.Cluster is null || image.PlacementOf(topic.Home, topic.Tenant.Name) == body.Cluster)
             && (body.Topics is not { Length: > 0 } names || Array.Exists(names, name => FileSystemName.MatchesSimpleExpression(name, topic.Name, ignoreCase: false))))];
     }
@@ -151,6 +199,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     private static string NothingChosen(MoveBody body) =>
         (body.Bundle is { } bundle ? $"no bundle {bundle}" : "no federated topic") + (body.Topics is { Length: > 0 } names ? $" {string.Join(", ", names)}" : "")
         + (body.Tenant is { } tenant ? $" of tenant {tenant}" : "") + (body.Cluster is { } cluster ? $" on cluster {cluster}" : "")
+        + (body.Back == true ? $" is away from {body.To}" : "")
         + (body.From is { } from ? $" has its home in {from} and a mirror in another region" : "");
 
     /// <summary>The guarantees that a move would lack.</summary>

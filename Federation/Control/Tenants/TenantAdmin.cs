@@ -89,6 +89,15 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             : new(reply.Error, reply.Message, null);
     }
 
+    /// <summary>A credential with the standby that its principal has got since it was issued.</summary>
+    internal IssuedCredential WithStandby(IssuedCredential credential) =>
+        ledger.Image.Tenants.Find(credential.Tenant)?.Clients?.Routes.StandbyOf(credential.Principal) is not { } rule ? credential
+        : credential with
+        {
+            Standby = new(rule.Region, rule.Standby),
+            DefaultRegion = credential.Bootstrap.ContainsKey(rule.Region) ? rule.Region : credential.DefaultRegion,
+        };
+
     private static DateOnly? DateOf(IReadOnlyDictionary<string, int> days, string name) => days.TryGetValue(name, out var day) ? DateOf(day) : null;
 
     /// <param name="day">In days since the Unix epoch.</param>
@@ -98,18 +107,15 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
     {
         var allowed = ledger.Image.Tenants.Find(tenant)?.Regions ?? [];
         var reachable = regions().Where(r => r.SignIn is not null && (allowed.IsEmpty || allowed.Contains(r.Region.Name))).ToList();
-        var standby = ledger.Image.Tenants.Find(tenant)?.Clients?.Routes.StandbyOf(principal);
         var authorities = reachable.Select(r => r.SignIn!.Ca).OfType<string>().Distinct().ToList();
-        return new()
+        return WithStandby(new()
         {
             Tenant = tenant,
             Name = name,
             Principal = principal,
             Bootstrap = reachable.ToDictionary(r => r.Region.Name, r => r.SignIn!.Bootstrap),
-            DefaultRegion = (reachable.Find(r => r.Region.Name == standby?.Region)
-                ?? reachable.Find(r => DataRegions.Allow(ledger.Image.Tenants.Find(tenant), r.Region.Name))
+            DefaultRegion = (reachable.Find(r => DataRegions.Allow(ledger.Image.Tenants.Find(tenant), r.Region.Name))
                 ?? reachable.FirstOrDefault())?.Region.Name,
-            Standby = standby is null ? null : new(standby.Region, standby.Standby),
             Registries = reachable.Where(static r => r.Registry is not null)
                 .ToDictionary(static r => r.Region.Name, r => Onboarding.RegistryCheck.UrlOf(r with { Http = r.Https ?? r.Http }, tenant)),
             SecurityProtocol = reachable.FirstOrDefault()?.SignIn!.SecurityProtocol ?? "SASL_PLAINTEXT",
@@ -117,7 +123,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             Username = QualifiedName.Of(tenant, name),
             Password = password,
             Ca = authorities.Count > 0 ? string.Concat(authorities) : null,
-        };
+        });
     }
 
     private TenantResource Describe(TenantAccount tenant, int topics) => new()

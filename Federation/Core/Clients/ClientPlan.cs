@@ -28,6 +28,9 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
     /// <summary>Regions that do not answer lose their clients without handing their groups over.</summary>
     public bool SkipsUnreachable { get; init; }
 
+    /// <summary>A switch of all principals leaves out those that would not work in the new region, instead of being refused.</summary>
+    public bool LeavesHarmed { get; init; }
+
     public long CommitWaitMs { get; init; } = ClientRules.DefaultCommitWaitMs;
 
     public string Tenant => tenant;
@@ -70,9 +73,16 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
                 .Select(client => new PlacedClient(region, client))),
         ];
         var next = wish.ApplyTo(routing.Routes, clients, regions);
-        var ways = routing.WaysTo(next, regions);
-        Describe(next, clients, ways);
+        Describe(next, clients, routing.WaysTo(next, regions));
         yield return All.One(CheckDeadLetters());
+        if (LeavesHarmed && wish is ClientWish.Switch all && Harmed() is { Count: > 0 } harmed)
+        {
+            next = (all with { Except = [.. all.Except, .. harmed.Keys] }).ApplyTo(routing.Routes, clients, regions);
+            Moving.RemoveAll(one => harmed.ContainsKey(one.Client.Principal));
+            Notes.InsertRange(0, harmed.Select(one => $"{one.Key} stays in {all.From}: {one.Value}"));
+        }
+
+        var ways = routing.WaysTo(next, regions);
 
         // The end of a change keeps its number. So the ledger would accept this plan then, which lacks the new routes.
         Refusal = routing.Change is not null ? ClientRules.Busy(tenant) : WhyInvalid(routing.Routes, next, clients);
@@ -87,6 +97,30 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
 
         var skipped = ways.Select(static way => way.From).Distinct().Where(_failures.ContainsKey);
         Command = Refusal is null ? new(tenant, routing.Number, new(next, CommitWaitMs, [.. skipped]) { Uses = Uses() }) : null;
+    }
+
+    /// <summary>The principals that have to stay, with the reasons. A group's members stay together.</summary>
+    private Dictionary<string, string> Harmed()
+    {
+        var harmed = Moving.Where(static one => one.Obstacles.Count > 0).DistinctBy(static one => one.Client.Principal)
+            .ToDictionary(static one => one.Client.Principal, static one => one.Obstacles[0]);
+        var members = Moving.SelectMany(static one => one.Client.Groups.Select(group => (Group: group, one.Client.Principal)))
+            .Where(use => machine.Image.BundleOfId(tenant, use.Group) is null).ToList();
+        var principals = members.ToLookup(static use => use.Group, static use => use.Principal);
+        var groups = members.ToLookup(static use => use.Principal, static use => use.Group);
+        Queue<string> open = new(harmed.Keys);
+        while (open.TryDequeue(out var staying))
+        {
+            foreach (var (group, other) in groups[staying].SelectMany(group => principals[group].Select(other => (group, other))))
+            {
+                if (harmed.TryAdd(other, $"it shares group {group} with {staying}"))
+                {
+                    open.Enqueue(other);
+                }
+            }
+        }
+
+        return harmed;
     }
 
     /// <summary>The clients would stay, and use both regions without a hand-over if theirs is added again.</summary>

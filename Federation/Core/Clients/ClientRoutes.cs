@@ -5,7 +5,11 @@ namespace Federation.Core.Clients;
 
 /// <summary>Clients that use one region, and also know the gateways of another one. Those send them to the first.</summary>
 /// <param name="Principal">Null for all principals without a standby of their own.</param>
-public sealed record ClientStandby(string? Principal, string Region, string Standby);
+public sealed record ClientStandby(string? Principal, string Region, string Standby)
+{
+    /// <summary>No operator has asked for it. So its clients are also served after their region's lease has ended.</summary>
+    public bool IsDefault { get; init; }
+}
 
 /// <summary>Sends the clients that would use one region to another.</summary>
 /// <param name="Principal">Null for all principals.</param>
@@ -69,6 +73,9 @@ public sealed record ClientRoutes(
     internal string? WhereLeftBehind(ClientRoutes next, string gateway) => Principals().Union(next.Principals())
         .Where(principal => next.RegionOf(principal, RegionOf(principal, gateway)) != next.RegionOf(principal, gateway))
         .Select(principal => RegionOf(principal, gateway)).FirstOrDefault();
+
+    /// <summary>Whether gateways close the connections of clients with a standby when their region's lease ends.</summary>
+    internal bool StopsWithLease() => Standbys.Any(static rule => !rule.IsDefault);
 
     internal ClientStandby? StandbyOf(string? principal) =>
         Standbys.FirstOrDefault(rule => rule.Principal == principal) ?? Standbys.FirstOrDefault(static rule => rule.Principal is null);

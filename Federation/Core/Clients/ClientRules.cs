@@ -48,6 +48,11 @@ internal static class ClientRules
                 Failure = null,
                 Removed = null,
             },
+            FederationCommand.SetDefaultStandby first => routing with
+            {
+                Number = routing.Number + 1,
+                Routes = routing.Routes with { Standbys = [new(null, first.Region, first.Standby) { IsDefault = true }] },
+            },
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
             FederationCommand.EndClientChange end => Ended(image, routing, end, now),
             FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },

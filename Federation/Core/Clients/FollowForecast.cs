@@ -94,6 +94,15 @@ internal sealed class FollowForecast
         };
     }
 
+    /// <summary>An application that was connected when its region last answered, and that no other region serves.</summary>
+    public ClientOutlook OfStranded(ClientApplication client)
+    {
+        var outlook = Of(client with { Connections = 0 });
+        var isSent = !ClientRouting.Of(_image, client.Tenant).Routes.Serves(client.Principal, _region);
+        string[] remarks = isSent ? [$"it has not arrived: restart it with the addresses of {_afterLoss ?? _to}"] : [.. outlook.Remarks];
+        return outlook with { FollowsSwitch = false, Remarks = [$"stranded in {_region}, which does not answer", .. remarks] };
+    }
+
     private List<string> ObstaclesIn(string region, ClientApplication client) =>
         ClientRules.RegionsOf(_image, client.Tenant).Contains(region)
             ? FollowCheck.ObstaclesOf(_image, client, new(region), _listenersOf(region))
@@ -119,7 +128,7 @@ internal sealed class FollowForecast
 
         if (!_hasHome)
         {
-            return (LossOutcome.Manual, $"no topic would fail over, so it needs `fed failover --region {_region} --clients`");
+            return (LossOutcome.Manual, $"no topic would fail over, so it needs `fed failover --region {_region}`");
         }
 
         return usesStandby is null

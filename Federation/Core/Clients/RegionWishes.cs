@@ -20,6 +20,11 @@ internal static class RegionWishes
             .Where(IsServed).Order(StringComparer.Ordinal);
     }
 
+    /// <summary>Whether clients that go from one of the tenant's regions to another would find any of their topics there.</summary>
+    public static bool HasTopicIn(FederationImage image, string tenant, string from, string to) =>
+        ClientRules.RegionsOf(image, tenant).Contains(to)
+        && image.OwnAndSharedTopics(tenant).Any(topic => !topic.IsSchemaLog && topic.IsIn(new(from)) && topic.IsIn(new(to)));
+
     /// <summary>The tenant's standby, or else its other region with most of the topics and homes. Null if it has no other region.</summary>
     public static string? TargetOf(FederationImage image, string tenant, string? principal, string from)
     {

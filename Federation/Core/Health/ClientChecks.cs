@@ -16,6 +16,25 @@ internal static class ClientChecks
             .Select(static one => one.Key).Where(audience.Sees),
     ];
 
+    /// <summary>The standby that each of an operator's tenants lacks. The tenant of `fed up` is meant to be used in all regions.</summary>
+    public static Dictionary<string, ClientStandby> Unprepared(FederationImage image, Audience audience) => new(
+        from account in image.Tenants.Tenants.Values
+        where audience.Principal is null && audience.Sees(account.Id.Name) && account.Id != Kernel.Ids.TenantId.Development
+        where account is { State: TenantState.Active, Clients: null or { Routes: { Standbys.IsEmpty: true, Switches.IsEmpty: true } } }
+        from standby in new[] { DefaultStandby.Of(image, account.Id.Name) }.OfType<ClientStandby>()
+        select KeyValuePair.Create(account.Id.Name, standby));
+
+    /// <summary>The tenants that one command would protect: all their applications run in the region of their homes.</summary>
+    public static IEnumerable<Finding> WithoutStandby(Dictionary<string, ClientStandby> unprepared, IEnumerable<ClientOutlook> outlooks) =>
+        from same in outlooks.Where(static one => !one.Client.Software.IsOwn()).GroupBy(static one => one.Client.Tenant)
+        where unprepared.ContainsKey(same.Key)
+        let rule = unprepared[same.Key]
+        where same.All(one => one.Region == rule.Region) && same.Any(static one => one.FollowsSwitch)
+        select FindingKind.NoStandby.About(
+            FindingSubject.Tenant(same.Key),
+            $"the applications of tenant {same.Key} would need a restart after the loss of {rule.Region}",
+            $"Run `fed clients standby {rule.Standby} --tenant {same.Key} --region {rule.Region}`.").In(new(rule.Region));
+
     /// <summary>One finding for each principal and region. They name topics, so a tenant's client gets only its own.</summary>
     public static IEnumerable<Finding> Of(IEnumerable<ClientOutlook> outlooks, Audience audience) => outlooks
         .Where(one => one.Problem is not null && audience.Sees(one.Client.Tenant))
@@ -38,6 +57,6 @@ internal static class ClientChecks
         select FindingKind.ClientsRegionUnreachable.About(
             FindingSubject.Tenant(account.Id.Name),
             $"the gateways of {sender} send clients of {account.Id} to {lost}, which does not answer",
-            $"If {lost} is lost, run `fed clients switch --tenant {account.Id} --from {lost} --to {sender} --skip-unreachable`. "
-            + "If it is only cut off, groups may then run in both regions.").In(new(lost));
+            $"If {lost} is lost, run `fed failover --region {lost} --accept-loss`. For these clients alone: `fed clients switch --tenant "
+            + $"{account.Id} --from {lost} --to {sender} --skip-unreachable`. If {lost} is only cut off, groups may then run in both.").In(new(lost));
 }

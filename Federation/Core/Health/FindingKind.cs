@@ -209,6 +209,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind ClientsRegionUnreachable = new(
         "clients-region-unreachable", Severity.Critical, "If the region is lost, run `fed clients switch` with --skip-unreachable.");
 
+    /// <summary>A tenant has mirrors, but its applications do not learn their region. Only the doctor finds it.</summary>
+    public static readonly FindingKind NoStandby = new("no-standby", Severity.Notice, "Name a standby with `fed clients standby`.");
+
     /// <summary>An application would not follow a failover, although its tenant's rules ask for that. Only the doctor finds it.</summary>
     public static readonly FindingKind ClientsWouldNotFollow = new(
         "clients-would-not-follow",

@@ -40,7 +40,7 @@ public static class TopicChecks
             yield return FindingKind.SchemaHomeUnreachable.About(
                 FindingSubject.Region(region.Name),
                 $"{Count(schemas, "tenant")} cannot register schemas, because {region} is the home of these schemas",
-                $"If {region} will not return soon, `fed failover --region {region}` gives the schemas another home.");
+                $"If {region} will not return soon, `fed failover --region {region} --accept-loss` gives the schemas another home.");
         }
     }
 
@@ -56,7 +56,8 @@ public static class TopicChecks
         var saved = mirrored == homes.Count ? (mirrored == 1 ? "the topic" : "the topics")
             : mirrored == 1 ? "the topic that has a mirror" : $"the {mirrored} topics that have a mirror";
         return $"{Count(homes.Count, "topic")} {(homes.Count == 1 ? "has its" : "have their")} home there, and other regions cannot write to {(homes.Count == 1 ? "it" : "them")}. "
-            + (mirrored == 0 ? "No other region has a mirror." : $"If the region is lost, `fed failover --region {region}` gives another home to {saved}.");
+            + (mirrored == 0 ? "No other region has a mirror."
+                : $"If the region is lost, `fed failover --region {region} --accept-loss` gives another home to {saved}.");
     }
 
     private static Finding MoveStuck(FederationImage image, FederatedTopic topic, FederatedBundle? bundle, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(

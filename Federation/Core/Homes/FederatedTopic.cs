@@ -102,6 +102,20 @@ public sealed record FederatedTopic(
     /// <summary>The last finished move; null if the home has never moved.</summary>
     public FinishedMove? LastMove { get; init; }
 
+    /// <summary>The home before the first drain or failover, or the one that an operator has chosen since. Null before that.</summary>
+    public string? PreferredHome { get; init; }
+
+    /// <summary>Where `fed failback` takes the topic. An automatic failover records no <see cref="PreferredHome"/>.</summary>
+    internal RegionId UsualHome()
+    {
+        if (PreferredHome is { } preferred && IsIn(new(preferred)))
+        {
+            return new(preferred);
+        }
+
+        return LastMove is { IsFailover: true } last && IsIn(last.From) ? last.From : Home;
+    }
+
     /// <summary>
     /// The fencing epoch with which the present home took over; 0 if the home has never moved. Unlike <see cref="FencingEpoch"/>, it stays the same when a move is
     /// cancelled or the failover mode changes.

@@ -26,6 +26,10 @@ public abstract partial record FederationCommand
         public TransactionWait? Transactions { get; init; }
     }
 
+    /// <summary>Sets the <see cref="FederatedTopic.PreferredHome"/> of topics.</summary>
+    /// <param name="Topics">Their names on the clusters.</param>
+    public sealed record PreferHome(string Region, IReadOnlyList<string> Topics) : FederationCommand;
+
     /// <summary>Cancels a move whose new home is not in charge yet: the old home accepts writes again.</summary>
     public sealed record CancelMove(string Tenant, string Name) : OfMove(Tenant, Name)
     {

@@ -100,6 +100,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.ImportTenant import => Importing.ImportRules.Decide(Image, import, now),
         FederationCommand.NoteUses note => UseRules.Decide(Image, note, now),
         FederationCommand.OfMove move => MoveRules.Decide(Image, move, now),
+        FederationCommand.PreferHome prefer => PreferredHomes.Decide(Image, prefer),
         FederationCommand.JoinRegions join => ActiveActiveRules.Decide(Image, join),
         FederationCommand.AddWriters add => ActiveActiveRules.Decide(Image, add),
         FederationCommand.PartRegions part => ActiveActiveRules.Decide(Image, part),

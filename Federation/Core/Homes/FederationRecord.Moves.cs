@@ -21,7 +21,14 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(LossClosed), "closed")]
     [JsonDerivedType(typeof(ForkMissing), "missing")]
     [JsonDerivedType(typeof(KafkaReplicaNoted), "kafka")]
+    [JsonDerivedType(typeof(HomePreferred), "preferred")]
     public abstract record OfMove(string Tenant, string Name) : FederationRecord;
+
+    /// <summary>Sets <see cref="FederatedTopic.PreferredHome"/>.</summary>
+    public sealed record HomePreferred(string Tenant, string Name, string Region) : OfMove(Tenant, Name)
+    {
+        internal override bool NeedsSafeDefaults => true;
+    }
 
     /// <summary>A topic's home is being moved to another region.</summary>
     public sealed record MoveBegun(string Tenant, string Name, string To, long StartedMs) : OfMove(Tenant, Name)

@@ -28,7 +28,10 @@ public abstract partial record FederationRecord
     public abstract record OfTenant(string Tenant) : FederationRecord;
 
     /// <summary>The routes of a tenant's clients have changed, or are about to.</summary>
-    public sealed record ClientsRouted(string Tenant, Clients.ClientRouting Routing) : OfTenant(Tenant);
+    public sealed record ClientsRouted(string Tenant, Clients.ClientRouting Routing) : OfTenant(Tenant)
+    {
+        internal override bool NeedsSafeDefaults => Routing.Routes.Standbys.Any(static rule => rule.IsDefault);
+    }
 
     /// <summary>A tenant was created.</summary>
     public sealed record TenantCreated(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant)

@@ -112,6 +112,7 @@ internal static class MoveRules
             RefusedMove = cancelled.Reason is { } why ? new(move.To, why, (move.Transactions ?? TransactionWait.Default).MaxPauseMs) : null,
         },
         FederationRecord.FailoverSet set => LeaseRules.Apply(topic, set),
+        FederationRecord.HomePreferred preferred => topic with { PreferredHome = preferred.Region },
         FederationRecord.EpochRaised raised when raised.FencingEpoch > topic.FencingEpoch => RepairRules.Apply(topic, raised),
         FederationRecord.LossClosed closed => LossRules.Apply(topic, closed),
         FederationRecord.MoveEnded when topic.Move is null or { IsCancelled: true } => topic with { Move = null },

@@ -94,7 +94,7 @@ internal sealed class RouteWatch(GatewayOptions options, HomeClusters homes, Act
             if (hasChanged || !ReferenceEquals(image.Topics, _seen.Topics))
             {
                 bool IsLeased(string tenant) => image.TopicsOf(new TenantId(tenant)).Any(one => one.IsLeased && one.Home == options.Region);
-                _leased = [.. _routed.Where(static one => !one.Routing.Routes.Standbys.IsEmpty).Select(one => one.Tenant).Where(IsLeased)];
+                _leased = [.. _routed.Where(static one => one.Routing.Routes.StopsWithLease()).Select(one => one.Tenant).Where(IsLeased)];
             }
 
             _seen = image;

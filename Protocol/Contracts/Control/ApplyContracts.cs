@@ -41,6 +41,9 @@ public sealed record TenantWish
     /// <summary>Bundles to create or change. Other bundles stay.</summary>
     public BundleWish[]? Bundles { get; init; }
 
+    /// <summary>All standbys. Others are removed. Absent, for a new tenant with all homes in one region: the region of its mirrors.</summary>
+    public StandbyWish[]? Standbys { get; init; }
+
     /// <summary>Credentials to create. Other credentials stay.</summary>
     public string[]? Credentials { get; init; }
 
@@ -67,6 +70,10 @@ public sealed record TenantWish
 /// <param name="Application">The principal, without "User:".</param>
 /// <param name="Limits">As in <see cref="TenantWish.Quotas"/>.</param>
 public sealed record ApplicationLimits(string? Application, string? Client, Dictionary<string, string>? Limits);
+
+/// <summary>The region that serves some clients, and the one in which they continue after a failover.</summary>
+/// <param name="Principal">Absent for all principals without a standby of their own.</param>
+public sealed record StandbyWish(string? Principal, string? Region, string? Standby);
 
 /// <summary>The wanted state of a topic.</summary>
 public sealed record TopicWish

@@ -43,6 +43,12 @@ public sealed record MoveBody
 
     /// <summary>Abort the transactions that are still open after <see cref="MaxPauseMs"/>. Absent: the move is refused then.</summary>
     public bool? AbortTransactions { get; init; }
+
+    /// <summary>Only the topics that drains and failovers have taken from <see cref="To"/>.</summary>
+    public bool? Back { get; init; }
+
+    /// <summary>With <see cref="Back"/>: change nothing. Each move has the state ready, or waiting with a reason.</summary>
+    public bool? DryRun { get; init; }
 }
 
 /// <summary>One topic's move.</summary>

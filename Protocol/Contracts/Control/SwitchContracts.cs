@@ -43,8 +43,8 @@ public sealed record ClientRuleBody(string? Action)
 public sealed record SwitchList(SwitchResource[] Switches);
 
 /// <summary>The change of one tenant's rules.</summary>
-/// <param name="State">planned, running, done or refused.</param>
-/// <param name="Reason">Why it is refused.</param>
+/// <param name="State">planned, running, done or refused. With `?leaveHarmed=true`, also stays.</param>
+/// <param name="Reason">Why it is refused, or stays.</param>
 /// <param name="Notes">What does not follow, and what else to know.</param>
 public sealed record SwitchResource(string Tenant, string State, string? Reason, SwitchedClient[] Clients, string[] Notes);
 

@@ -52,8 +52,8 @@ public sealed class ClientTopicTests(RunningRegions regions) : IClassFixture<Run
     /// <summary>These move the other topics too, so they run last.</summary>
     private static readonly (string Lines, int Code, string Printed)[] OfRegion =
     [
-        ("region drain eu", 0, "demo.TOPIC: stays in eu[^\n]*Records: 10"),
-        ("topic create TOPIC-2 --mirror us; failover --region eu", 0, "demo.TOPIC: stays in eu"),
+        ("region drain eu --no-clients", 0, "demo.TOPIC: stays in eu[^\n]*Records: 10"),
+        ("topic create TOPIC-2 --mirror us; failover --region eu --no-clients", 0, "demo.TOPIC: stays in eu"),
     ];
 
     private static readonly Dictionary<string, string> Exempt = new()

@@ -134,7 +134,7 @@ public sealed class ControlApiTests
     public async Task A_failover_names_the_topics_that_stay()
     {
         await using var server = await Fed.ServerAsync(200, Json, """{"moves":[],"staying":[{"tenant":"acme","topic":"audit"}]}""");
-        var run = await Fed.RunProgramAsync("NO_COLOR", "1", "failover", "--region", "eu", "--url", $"{server.Url}");
+        var run = await Fed.RunProgramAsync("NO_COLOR", "1", "failover", "--no-clients", "--region", "eu", "--url", $"{server.Url}");
         Assert.Equal(["/v1/differences?from=eu&failover=true", "/v1/moves?evidence=true&staying=true"], server.Requests.Select(static request => request.Target));
         Assert.Contains("acme.audit: stays in eu, because it has no mirror", run.Errors, StringComparison.Ordinal);
     }

@@ -99,7 +99,7 @@ public sealed class RecordsOfTenantsTests(OperatorWorld world) : IClassFixture<O
     public async Task A_drain_for_one_tenant_leaves_the_others_where_they_are()
     {
         _operator.Variables["FED_TOKEN"] = "root";
-        var run = await _operator.RunAsync("region drain eu --tenant globex");
+        var run = await _operator.RunAsync("region drain eu --tenant globex --no-clients");
         Assert.True(run.Code is 0 or 8, $"{run}");
         var root = world.As("root");
         await Wait.UntilAsync(async () => await HomeAsync("globex") == "us");

@@ -39,7 +39,7 @@ internal static class TenantCases
     public static readonly string[] Wide =
     [
         "apply -f ~/tenants.yaml", "clients switch --from eu --to us", "failover --region eu", "failover --region eu --clients",
-        "failover plan --region eu", "region drain eu", "restore",
+        "failover plan --region eu", "failback --region eu", "region drain eu", "restore",
     ];
 
     /// <summary>They ignore a default tenant.</summary>

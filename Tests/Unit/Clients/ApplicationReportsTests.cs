@@ -112,6 +112,26 @@ public sealed class ApplicationReportsTests
         Assert.Contains("eu-2", Assert.Single(whole.Unknown).Reason, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_applications_of_a_lost_region_are_listed_until_another_one_serves_them()
+    {
+        var ledger = new FederationLedger();
+        Array.ForEach<string>(["eu", "us"], region => ledger.Do(new FederationCommand.JoinRegion(new RegionId(region))));
+        var served = new Dictionary<string, ClientApplication[]?> { ["eu"] = [Shop], ["us"] = [] };
+        var survey = new ClientSurvey(new LedgerView(ledger), region => new FakeRegion(region.Name)
+        {
+            Measure = _ => new() { Clients = new(served[region.Name] ?? throw new IOException("it is down"), 1, [], []) },
+        });
+        async Task<Protocol.Contracts.Control.ApplicationResource> OnlyAsync() =>
+            Assert.Single((await survey.ListAsync(Audience.All, null, null, TestContext.Current.CancellationToken)).Applications);
+        await OnlyAsync();
+
+        served["eu"] = null;
+        Assert.True(await OnlyAsync() is { Region: "eu", Connections: 0, Remarks: ["stranded in eu, which does not answer", ..] });
+        served["us"] = [Shop];
+        Assert.Equal("us", (await OnlyAsync()).Region);
+    }
+
     private static Instant At(int second) => new(second * TimeSpan.TicksPerSecond);
 
     private RegionClients Read(string? tenant, int second) => _reports.Read(tenant, new([], 9, [], []), ["b"], At(second));

@@ -55,6 +55,28 @@ public sealed class RunningApplicationsTests(BridgeWorld world)
     }
 
     [Fact]
+    public async Task A_tenant_without_a_standby_gets_the_command_for_one_and_one_forecast_for_each_client()
+    {
+        var tenant = await world.TenantAsync();
+        var topic = await world.TopicAsync(1, "--tenant", tenant, "--mirror", "us");
+        var credential = CredentialFile.Parse($"{await world.Us.ControlAsync($"/v1/tenants/{tenant}/credentials", new { name = "shop" })}");
+        var settings = ClientConfigs.Write("librdkafka", credential, credential.Bootstrap["eu"], "").Split('\n')
+            .Where(static line => line is [not '#', ..]).Select(static line => line.Split('=')).ToDictionary(p => p[0], p => p[1]);
+        using var producer = new ProducerBuilder<Null, string>(settings).Build();
+        await producer.ProduceAsync(topic, new() { Value = "a" });
+
+        var plan = await Fed.RunProgramAsync(
+            "FED_URL", $"{world.Us.Http.BaseAddress}", "failover", "plan", "--region", "eu", "--tenant", tenant);
+        Assert.Contains("would not follow", plan.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("by themselves", plan.Errors, StringComparison.Ordinal);
+
+        var command = $"clients standby us --tenant {tenant} --region eu";
+        Assert.Contains(command, (await world.Us.GetAsync($"/v1/doctor?tenant={tenant}")).Text, StringComparison.Ordinal);
+        await world.FedAsync(command.Split(' '));
+        Assert.DoesNotContain("no-standby", (await world.Us.GetAsync($"/v1/doctor?tenant={tenant}")).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Cursors_and_keys_continue_in_a_region_that_shifts_leader_epochs()
     {
         var tenant = await world.TenantAsync();

@@ -58,11 +58,11 @@ public sealed class FederationStatusTests
         ledger.Apply(new FederationRecord.TopicCreated("demo", "a", 3, "eu", ["us"], 1, new Dictionary<string, string>()));
         var advice = Assert.Single(Advise([Lost("eu")], null, ledger.Image));
         Assert.Contains("1 topic has its home there", advice, StringComparison.Ordinal);
-        Assert.EndsWith("`fed failover --region eu` gives another home to the topic.", advice, StringComparison.Ordinal);
+        Assert.EndsWith("`fed failover --region eu --accept-loss` gives another home to the topic.", advice, StringComparison.Ordinal);
 
         ledger.Apply(new FederationRecord.TopicCreated("demo", "b", 3, "eu", [], 2, new Dictionary<string, string>()));
         advice = Assert.Single(Advise([Lost("eu")], null, ledger.Image));
-        Assert.EndsWith("`fed failover --region eu` gives another home to the topic that has a mirror.", advice, StringComparison.Ordinal);
+        Assert.EndsWith("`fed failover --region eu --accept-loss` gives another home to the topic that has a mirror.", advice, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class FederationStatusTests
         Assert.Equal(
             [
                 "Start eu or repair its network: it then catches up by itself.",
-                "If eu will not return soon, `fed failover --region eu` gives the schemas another home.",
+                "If eu will not return soon, `fed failover --region eu --accept-loss` gives the schemas another home.",
             ],
             Advise([Lost("eu")], null, ledger.Image));
     }

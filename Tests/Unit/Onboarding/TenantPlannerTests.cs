@@ -43,7 +43,7 @@ public sealed class TenantPlannerTests
         Assert.Equal(
             [
                 "tenant", "quota connections", "quota fetch", "quota partitions", "quota produce", "quota requests", "quota storage", "quota topic-changes", "topic orders",
-                "ACL Allow User:app Read Topic orders", "credential app",
+                "standby", "ACL Allow User:app Read Topic orders", "credential app",
             ],
             first.Changes.Select(c => c.What));
         Do(ledger, Assert.Single(first.Tenants));
@@ -89,7 +89,7 @@ public sealed class TenantPlannerTests
             new TenantWish { Name = "beta", Plan = "smal" },
             new TenantWish { Name = "gamma", Regions = ["eu", "uss"] },
             new TenantWish { Name = "delta", Quotas = new() { ["fetch"] = "much" } },
-            new TenantWish { Name = "acme", Topics = [new() { Name = "orders", Partitions = 12, Home = "us" }] },
+            new TenantWish { Name = "acme", Topics = [new() { Name = "orders", Partitions = 12, Home = "mars" }] },
             new TenantWish { Name = "acme" },
             new TenantWish { Name = "epsilon", Acls = [new() { ResourceType = "topic", Name = "a", Principal = "b", Operation = "raed" }] },
             new TenantWish { Name = "Zeta" });

@@ -105,6 +105,19 @@ public sealed class FormTests
     }
 
     [Theory]
+    [InlineData("failover/start?region=us", "POST /v1/clients/rules?leaveHarmed=true", "action:switch")]
+    [InlineData("failover/drain?region=us", "POST /v1/clients/rules?leaveHarmed=true", "action:switch")]
+    [InlineData("failover/back?region=us", "POST /v1/clients/rules", "action:back")]
+    public async Task Applications_follow_their_homes(string address, string request, string action)
+    {
+        _region.Answers["/v1/moves"] = static _ =>
+            new MoveList([new() { Tenant = "acme", Topic = "t", From = "us", To = "eu", State = "done" }]);
+        await PageAsync(address, "step=run&confirmation=us");
+        Assert.Equal(request, _changes[^1].Request);
+        Assert.All([action, "from:us"], part => Assert.Contains(part, _changes[^1].Body, StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("failover/begin-drill?tenant=acme", "duration=soon&confirmation=acme")]
     [InlineData("clusters/balance?cluster=c", "broker=7")]
     [InlineData("clusters/set-min-insync?cluster=c", "value=")]

@@ -83,15 +83,12 @@ internal sealed class BundlePlanner(TenantDraft draft, IReadOnlyList<string> usa
             draft.Problem($"{path}/prefix", $"the prefix of bundle {bundle.Name} is {bundle.Prefix}, and cannot be changed. Write {bundle.Prefix}, or first run `fed bundle delete {arguments}`");
         }
 
-        if (wish.Home is { } home && home != log.Home.Name)
-        {
-            draft.Problem($"{path}/home", $"the home of bundle {bundle.Name} is {log.Home}. Write {log.Home}, or move it first: `fed bundle move {arguments} --to {home}`");
-        }
+        var isAway = draft.IsAway(path, log, wish.Home);
 
         // If the file names no home, and the home has moved to one of the file's mirrors, the former home is a mirror that the file does not list.
         var unlisted = log.Mirrors.Select(static region => region.Name).Except(wish.Mirrors ?? []).Where(region => region != wish.Home).ToList();
         unlisted.RemoveAll(MirrorPolicy.RegionsOf(draft.Image, draft.Tenant, topic: null).Contains);
-        if (wish.Mirrors is { } listed && unlisted.Count > (wish.Home is null && listed.Contains(log.Home.Name) ? 1 : 0))
+        if (!isAway && wish.Mirrors is { } listed && unlisted.Count > (wish.Home is null && listed.Contains(log.Home.Name) ? 1 : 0))
         {
             draft.Problem(
                 $"{path}/mirrors",

@@ -22,6 +22,8 @@ internal sealed record PlannedTenant(
     /// <summary>Settings to change on the clusters, when the topics and their mirrors exist.</summary>
     public IReadOnlyList<PlannedSettings> Settings { get; init; } = [];
 
+    public StandbyPlan Standbys { get; init; } = new();
+
     /// <summary>Bundles to create or change, in this order and before the topics.</summary>
     public IReadOnlyList<PlannedBundle> Bundles { get; init; } = [];
 

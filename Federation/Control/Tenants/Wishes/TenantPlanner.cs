@@ -32,6 +32,9 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
     /// <summary>Changes that are not possible.</summary>
     public List<ApplyProblem> Problems { get; } = [];
 
+    /// <inheritdoc cref="TenantDraft.Warnings"/>
+    public List<string> Warnings { get; } = [];
+
     /// <summary>The steps for each tenant that has to change.</summary>
     public List<PlannedTenant> Tenants { get; } = [];
 
@@ -61,6 +64,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         _image = draft.Image;
         Changes.AddRange(draft.Changes);
         Problems.AddRange(draft.Problems);
+        Warnings.AddRange(draft.Warnings.Distinct());
     }
 
     private PlannedTenant? Plan(TenantDraft draft, TenantWish wish)
@@ -117,6 +121,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         var topics = new TopicPlanner(draft, usable, ImportRules.OriginOf(draft.Image, name)?.Region.Name ?? here, WhyNotAutomatic);
         Array.ForEach(wish.Topics ?? [], topics.Plan);
         bundles.CheckTopics();
+        var standbys = StandbyPlan.Of(draft, wish.Standbys, isNew: account is null);
         PlanAcls();
         draft.Changes.AddRange(ruleChanges);
         var credentials = PlanCredentials();
@@ -131,6 +136,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         };
         return new(name, start, commands, [.. topics.Created.Except(first)], credentials, newRegions)
         {
+            Standbys = standbys,
             Settings = topics.Settings, Bundles = bundles.Planned, Principals = wish.Principals, HasNoCredentials = wish.Credentials is [],
         };
 

@@ -45,6 +45,7 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
         var pending = new List<string>(warnings);
         var credentials = new List<IssuedCredential>();
         var ofSharing = new List<string>();
+        var ofStandbys = new List<string>();
         if (!body.DryRun && planner.Problems.Count == 0)
         {
             foreach (var tenant in planner.Tenants)
@@ -52,6 +53,15 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
                 try
                 {
                     await ApplyAsync(tenant, pending, credentials, end, cancel).ConfigureAwait(false);
+                    if (await tenant.Standbys.SetDefaultAsync(ledger, cancel).ConfigureAwait(false) is { } warning)
+                    {
+                        ofStandbys.Add(warning);
+                    }
+
+                    if (await SetStandbysAsync(tenant, end, cancel).ConfigureAwait(false) is { } problem)
+                    {
+                        pending.Add(problem);
+                    }
                 }
                 catch (Exception e) when (credentials.Count > 0 && e is IOException or SocketException)
                 {
@@ -60,14 +70,31 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
                 }
             }
 
+            credentials = credentials.ConvertAll(control.Tenants.WithStandby);
             ofSharing = await sharing.ApplyAsync(caller, pending, () => clock.Monotonic >= end, cancel).ConfigureAwait(false);
         }
 
         var policies = planner.Tenants.Where(_ => !body.DryRun && planner.Problems.Count == 0)
             .SelectMany(static tenant => tenant.Commands).OfType<FederationCommand.SetPolicy>();
         var effects = await Task.WhenAll(policies.Select(set => PolicyWarnings.FindAsync(control, set, cancel))).ConfigureAwait(false);
-        string[] all = [.. effects.SelectMany(static some => some), .. ofSharing];
+        string[] all = [.. planner.Warnings, .. ofStandbys, .. effects.SelectMany(static some => some), .. ofSharing];
         return Answer(planner.Changes, planner.Problems, pending, credentials) with { Warnings = all.Length > 0 ? all : null };
+    }
+
+    /// <summary>A change may wait for groups. The answer must not, because only it has the new passwords.</summary>
+    private async Task<string?> SetStandbysAsync(PlannedTenant tenant, Instant end, CancellationToken cancel)
+    {
+        var left = end - clock.Monotonic;
+        using var late = new CancellationTokenSource(left > TimeSpan.Zero ? left : TimeSpan.Zero, clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
+        {
+            return await tenant.Standbys.SetNamedAsync(control.Moves.Effects, both.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            return $"the standbys of {tenant.Name} are not all changed yet: apply again";
+        }
     }
 
     private static ApplyResult Answer(List<ApplyChange> changes, List<ApplyProblem> problems, List<string> pending, List<IssuedCredential> credentials) =>

@@ -153,17 +153,14 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
     private void PlanMirrors(TopicWish topic, string name, string path, ActiveActiveTopic? whole, IReadOnlyList<FederatedTopic> parts)
     {
         var existing = parts[0];
-        if (topic.Home is { } home && home != existing.Home.Name)
-        {
-            var move = draft.Image.BundleOf(existing) is { } bundle ? $"bundle move {bundle.Name}" : $"topic move {name}";
-            draft.Problem($"{path}/home", $"the home of topic {name} is {existing.Home}. Write {existing.Home}, or move it first: `fed {move} --tenant {draft.Tenant} --to {home}`");
-        }
+        var isAway = draft.IsAway(path, existing, topic.Home);
 
         // If the file names no home, and the home has moved to one of the file's mirrors, the former home is a mirror that the file does not list.
         string[] present = whole is null ? [.. existing.Mirrors.Select(static region => region.Name)] : MirrorsOf(whole, parts);
         var unlisted = present.Except(topic.Mirrors ?? []).Except(topic.ActiveActive ?? []).Where(region => region != topic.Home).ToList();
         unlisted.RemoveAll(MirrorPolicy.RegionsOf(draft.Image, draft.Tenant, name).Contains);
-        if (topic.Mirrors is { } listed && unlisted.Count > (whole is null && topic.Home is null && listed.Contains(existing.Home.Name) ? 1 : 0))
+        if (!isAway && topic.Mirrors is { } listed
+            && unlisted.Count > (whole is null && topic.Home is null && listed.Contains(existing.Home.Name) ? 1 : 0))
         {
             draft.Problem(
                 $"{path}/mirrors",

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Federation.Control.Topics.Inventory;
 
-/// <summary>Keeps a control node's list of the topics without a mirror up to date. Standbys run it too.</summary>
+/// <summary>Keeps a control node's lists of applications, and of topics without a mirror, up to date. Standbys run it too.</summary>
 internal sealed class InventoryRefresher : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(10);
@@ -17,9 +17,16 @@ internal sealed class InventoryRefresher : IAsyncDisposable
     public InventoryRefresher(ControlNode control, Clock clock, ILogger logger)
     {
         _loop = new("listing the topics without a mirror", MinPause, clock, logger);
-        _loop.Start(async cancel => Interlocked.Exchange(ref _hasWaited, true)
-            ? MinPause + (PausePerTopic * await control.Inventory.RefreshAllAsync(cancel).ConfigureAwait(false))
-            : FirstPause);
+        _loop.Start(async cancel =>
+        {
+            if (!Interlocked.Exchange(ref _hasWaited, true))
+            {
+                return FirstPause;
+            }
+
+            await control.Applications.RememberAsync(cancel).ConfigureAwait(false);
+            return MinPause + (PausePerTopic * await control.Inventory.RefreshAllAsync(cancel).ConfigureAwait(false));
+        });
     }
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();

@@ -11,4 +11,12 @@ internal static class ClientCalls
 
     public static ControlCall<SwitchList> SetRule(ClientRuleBody body) =>
         ControlCall.Post($"/v1/clients/rules", SwitchJson.Default.SwitchList).WithBody(body, SwitchJson.Default.ClientRuleBody);
+
+    /// <summary>The switch that follows a drain or a failover.</summary>
+    public static ControlCall<SwitchList> Follow(MoveBody move) =>
+        ControlCall.Post($"/v1/clients/rules", SwitchJson.Default.SwitchList).With("leaveHarmed", true)
+            .WithBody(SwitchOf(move), SwitchJson.Default.ClientRuleBody);
+
+    public static ClientRuleBody SwitchOf(MoveBody move) =>
+        new("switch") { From = move.From, Cluster = move.Cluster, To = move.To, SkipUnreachable = move.AcceptLoss, Tenant = move.Tenant };
 }

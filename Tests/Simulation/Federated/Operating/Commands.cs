@@ -137,9 +137,9 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
             + (round.Has(Fault.DirectWrites) ? "" : Sometimes("--accept-loss")),
         Command.MoveReader =>
             $"tenant move {ReadingTenant.Name} --to-cluster {applications.Reading!.FreeClusters.First().Name} --replace --no-wait",
-        Command.DrainRegion => $"region drain {world.HomeOf(_orders)} {Sometimes("--accept-wait")}",
+        Command.DrainRegion => $"region drain {world.HomeOf(_orders)} --no-clients {Sometimes("--accept-wait")}",
         Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss "
-            + (applications.Followers is null ? "" : Sometimes("--clients")),
+            + (applications.Followers is not null && Sometimes("--clients") is [_, ..] clients ? clients : "--no-clients"),
         Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
         Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
         Command.ChangeFailover =>

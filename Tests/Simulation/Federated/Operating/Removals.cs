@@ -29,7 +29,8 @@ internal sealed class Removals(World world, Fed fed)
         var others = world.Plan.Regions.Except([asked]).ToList();
         var region = round.RemovedRegion = world.Random.Pick(others.Intersect(round.Troubled).DefaultIfEmpty(world.Random.Pick(others)));
         var isLost = round.Troubled.Contains(region);
-        await fed.RunAsync(isLost ? $"failover --region {region} --accept-loss" : $"region drain {region} --accept-wait", asked);
+        var leave = isLost ? $"failover --region {region} --accept-loss" : $"region drain {region} --accept-wait";
+        await fed.RunAsync($"{leave} --no-clients", asked);
         return await fed.RunAsync($"region remove {region} --yes {(isLost ? "--accept-loss" : "")}", asked);
     }
 

@@ -60,7 +60,7 @@ public sealed class DistantRegions : IAsyncDisposable
         await UntilReadyAsync();
         var tenant = $"tenant{++_tenants}";
         var file = Path.Combine(_folder!, $"{tenant}.yaml");
-        await File.WriteAllTextAsync(file, $"tenant: {tenant}\nregions: [eu, us, ap]\n{contents}");
+        await File.WriteAllTextAsync(file, $"tenant: {tenant}\nregions: [eu, us, ap]\nstandbys: []\n{contents}");
         await FedAsync("apply", "--file", file);
         var credential = await FedAsync("credential", "create", "app", "--tenant", tenant, "-o", "json");
         return JsonSerializer.Deserialize<IssuedCredential>(credential, JsonSerializerOptions.Web)!;

@@ -1,0 +1,56 @@
+using Federation.Cli.Tenants;
+using Federation.Control.Quorum;
+using Federation.Core.Clients;
+using Federation.Core.Homes;
+using Tests.Unit.Onboarding;
+using Tests.Unit.Tenancy;
+
+namespace Tests.Unit.Switches;
+
+/// <summary>The standbys that a new tenant gets from its file.</summary>
+public sealed class DefaultStandbyTests
+{
+    private const string Us = "us, whose gateways send clients to eu";
+
+    [Theory]
+    [InlineData("topics: { a: { home: eu } }", Us)]
+    [InlineData("bundles: { b: { prefix: b-, home: eu } }", Us)]
+    [InlineData("standbys: [{ region: eu, standby: us }]", Us)]
+    [InlineData("topics: { a: { home: eu } }\nstandbys: []", null)]
+    [InlineData("topics: { a: { home: eu }, b: { home: us } }", null)]
+    [InlineData("topics: { a: { active-active: [eu, us] } }", null)]
+    [InlineData("topics: { a: { home: eu, mirrors: [] } }", null)]
+    [InlineData("plan: small", null)]
+    public void A_tenant_gets_one_if_it_names_one_or_all_its_topics_are_written_in_one_region(string file, string? standby)
+    {
+        var planner = TenantPlannerTests.Plan(Accounts.Ledger(), TenantFile.ParseText("a.yaml", $"tenant: acme\n{file}").Tenants[0].Wish);
+        Assert.Empty(planner.Problems);
+        Assert.Equal(standby, planner.Changes.Find(static change => change.What == "standby")?.After);
+    }
+
+    [Theory]
+    [InlineData("{ region: eu }", "name two regions")]
+    [InlineData("{ region: eu, standby: eu }", "name two regions")]
+    [InlineData("{ region: eu, standby: mars }", "'mars' is not a region")]
+    [InlineData("{ region: eu, standby: us }, { region: us, standby: eu }", "have a standby already")]
+    public void A_mistake_changes_nothing(string standbys, string problem)
+    {
+        var wish = TenantFile.ParseText("a.yaml", $"tenant: acme\nstandbys: [{standbys}]").Tenants[0].Wish;
+        Assert.Contains(problem, Assert.Single(TenantPlannerTests.Plan(Accounts.Ledger(), wish).Problems).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Its_clients_are_served_without_a_lease_so_older_versions_must_not_read_it()
+    {
+        var ledger = Accounts.Ledger();
+        ledger.Do(new FederationCommand.CreateTenant("acme", [], null));
+        ledger.Do(new FederationCommand.SetDefaultStandby("acme", "eu", "us"));
+        var routing = ClientRouting.Of(ledger.Image, "acme");
+        var named = routing with { Routes = new ClientWish.Standby(null, "eu", "us").ApplyTo(routing.Routes, [], ["eu", "us"]) };
+
+        Assert.Equal((false, ControlCodec.SafeDefaults), (routing.Routes.StopsWithLease(), LevelOf(routing)));
+        Assert.Equal((true, ControlCodec.Guarantees), (named.Routes.StopsWithLease(), LevelOf(named)));
+
+        static int LevelOf(ClientRouting routing) => new ControlCodec().LevelOf(new FederationRecord.ClientsRouted("acme", routing));
+    }
+}

@@ -12,10 +12,17 @@ internal static class ForkCommands
     public static Command BuildReconcile()
     {
         var (fork, tenant) = (Fork(), Tenant());
-        return new Command("reconcile", "After a failover, appends the records that the returned region has kept to their topic, without those that producers have sent again") { fork, tenant }
+        var transactions = new Option<bool>("--with-transactions")
+        {
+            Description = "Also if the fork has committed transactions. Use it only if no application has repeated them since the failover",
+        };
+        return new Command("reconcile", "After a failover, appends the records that the returned region has kept to their topic, without those that producers have sent again")
+            {
+                fork, tenant, transactions,
+            }
             .Does(async (client, parsed, format, cancel) =>
             {
-                var call = MoveCalls.ReconcileFork(parsed.GetValue(fork)!, parsed.GetValue(tenant));
+                var call = MoveCalls.ReconcileFork(parsed.GetValue(fork)!, parsed.GetValue(tenant), parsed.GetValue(transactions));
                 var (result, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 Print(result, format);
                 return code;

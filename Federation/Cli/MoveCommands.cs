@@ -235,7 +235,7 @@ internal static class MoveCommands
             Array.ForEach(m.Unknown ?? [], unknown => Output.Say($"{m.Tenant}.{m.Topic}: not known: {unknown}"));
         }
 
-        foreach (var m in moves.Moves.Where(m => m.Loss is "possible" or "lost" or "kept"))
+        foreach (var m in moves.Moves.Where(LossText.LacksRecords))
         {
             Output.Say($"{m.Tenant}.{m.Topic}: {LossText.Explain(m)}");
             foreach (var range in m.AtRisk ?? [])

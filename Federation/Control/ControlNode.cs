@@ -138,6 +138,8 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     /// <summary>Operators' decisions about records that failovers left out of their topics.</summary>
     public ForkDecisions Forks { get; } = new(ledger, options.Clock);
 
+    internal ForkTransactions ForkTransactions => field ??= new(ledger, options.PeerOf, options.Clock);
+
     /// <summary>The regions with their addresses, and whether each is healthy.</summary>
     public async Task<RegionResource[]> RegionsAsync(CancellationToken cancel)
     {

@@ -73,7 +73,7 @@ public sealed class MirrorAppendApi(PartitionTable partitions, Func<ReadOnlyMemo
             Interlocked.Increment(ref _commitsLeft);
             if (request.IsFromFork)
             {
-                _ = AddForkAsync(at, partition, asked.Records.Memory, request.FencingEpoch);
+                _ = AddForkAsync(at, partition, asked.Records.Memory, request.FencingEpoch, asked.ExpectedEnd);
                 return;
             }
 
@@ -103,13 +103,14 @@ public sealed class MirrorAppendApi(PartitionTable partitions, Func<ReadOnlyMemo
         }
 
         /// <summary>The operator deletes the fork next, so its records have to be as safe as those of a producer.</summary>
-        private async Task AddForkAsync(int at, Partition partition, ReadOnlyMemory<byte> records, long fencingEpoch)
+        private async Task AddForkAsync(int at, Partition partition, ReadOnlyMemory<byte> records, long fencingEpoch, long expectedEnd)
         {
             var (present, outcome) = (0, AppendOutcome.Refused(ErrorCode.UnknownServerError));
             try
             {
                 outcome = await partition.Rpo
-                    .AppendAsync(waiter => partition.AppendFork(records, fencingEpoch, waiter, tag: 0, out present), ForkTimeout)
+                    .AppendAsync(
+                        waiter => partition.AppendFork(records, fencingEpoch, waiter, tag: 0, out present, expectedEnd), ForkTimeout)
                     .ConfigureAwait(false);
             }
             finally

@@ -220,8 +220,9 @@ public sealed partial class Partition : IFlushable
     public void ForgetAbortedBefore(long offset) => Transactions.ForgetAbortedBefore(offset);
 
     /// <inheritdoc cref="PartitionAppender.AppendFork"/>
-    public AppendOutcome AppendFork(ReadOnlyMemory<byte> batches, long fencingEpoch, ICommitWaiter waiter, int tag, out int present) =>
-        Appender.AppendFork(batches, fencingEpoch, waiter, tag, out present);
+    public AppendOutcome AppendFork(
+        ReadOnlyMemory<byte> batches, long fencingEpoch, ICommitWaiter waiter, int tag, out int present, long expectedEnd = -1) =>
+        Appender.AppendFork(batches, fencingEpoch, waiter, tag, out present, expectedEnd);
 
     /// <inheritdoc cref="PartitionMirror.AppendMirrored"/>
     public AppendOutcome AppendMirrored(

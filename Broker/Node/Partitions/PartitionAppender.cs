@@ -102,7 +102,9 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
     /// log end offset.
     /// </summary>
     /// <param name="present">How many records were left out.</param>
-    public AppendOutcome AppendFork(ReadOnlyMemory<byte> batches, long fencingEpoch, ICommitWaiter waiter, int tag, out int present)
+    /// <param name="expectedEnd">The only offset at which a batch may be added; -1 for any.</param>
+    public AppendOutcome AppendFork(
+        ReadOnlyMemory<byte> batches, long fencingEpoch, ICommitWaiter waiter, int tag, out int present, long expectedEnd)
     {
         present = 0;
         if (CopyRules.Check(batches.Span, out _) is { } damage)
@@ -125,7 +127,9 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
             }
 
             var (end, count) = (Partition.LogEndOffset, walk.Header.RecordCount);
-            var outcome = Store(walk.Current.ToArray(), Topic.Settings, Services.WallMs, Sender.FormerHome, waiter: null, tag, acksAll: true);
+            var outcome = Store(
+                walk.Current.ToArray(), Topic.Settings, Services.WallMs, Sender.FormerHome, waiter: null, tag, acksAll: true,
+                expectedEnd: expectedEnd);
             if (outcome.Error != ErrorCode.None)
             {
                 return outcome;
@@ -143,7 +147,7 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
 
     private AppendOutcome Store(
         Span<byte> batch, LogSettings settings, long nowMs, Sender sender, ICommitWaiter? waiter, int tag, bool acksAll, int leaderEpoch = -1,
-        VerificationGuard? guard = null, MarkerWrite? marker = null)
+        VerificationGuard? guard = null, MarkerWrite? marker = null, long expectedEnd = -1)
     {
         if (Partition.OpenOrNull() is not { } log)
         {
@@ -178,6 +182,11 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
             if (leaderEpoch >= 0 && leaderEpoch != Replication.AssignedEpoch)
             {
                 return AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower);
+            }
+
+            if (expectedEnd >= 0 && expectedEnd != log.NextOffset)
+            {
+                return AppendOutcome.Refused(ErrorCode.OffsetOutOfRange, "Other records were written meanwhile.");
             }
 
             var header = new RecordBatchHeader(batch);

@@ -112,20 +112,24 @@ internal static class HomeChanges
         };
     }
 
-    public static Change SettleFork(Visit visit, bool isDiscarded)
+    public static Change SettleFork(Visit visit, Form form, bool isDiscarded)
     {
         var (tenant, fork, verb) = (visit.Need("tenant"), visit.Need("fork"), isDiscarded ? "Discard" : "Reconcile");
         var description = isDiscarded ? "This deletes the records that the returned region has kept. It cannot be undone."
-            : "This appends the kept records to their topic, without those that producers have sent again. They then come after newer records, also of the same key, "
-                + "and consumers may get some of them twice. It cannot be undone.";
+            : "This appends the kept records to their topic, without those that producers have sent again. "
+                + "They then come after newer records, and consumers may get some of them twice. "
+                + "A compacted topic gets only the keys that were not written since. It cannot be undone.";
+        var withTransactions = !isDiscarded && form.Check(
+            "with-transactions", "Append committed transactions", "Only if no application has repeated them since the failover.");
         return new($"{verb} {fork}", description, $"{verb} fork", Losses)
         {
-            Command = new FedCommand($"moves {verb.ToLowerInvariant()}", fork).With("--tenant", tenant),
+            Command = new FedCommand($"moves {verb.ToLowerInvariant()}", fork).With("--tenant", tenant)
+                .WithFlag("--with-transactions", withTransactions),
             Confirmation = isDiscarded ? fork : null,
             Run = async () =>
             {
                 var answer = await visit.Api.SendAsync(
-                    isDiscarded ? MoveCalls.DiscardFork(fork, tenant) : MoveCalls.ReconcileFork(fork, tenant));
+                    isDiscarded ? MoveCalls.DiscardFork(fork, tenant) : MoveCalls.ReconcileFork(fork, tenant, withTransactions));
                 var settled = answer.Value;
                 return Outcome.Of(answer, $"The fork is {settled.State}") with
                 {

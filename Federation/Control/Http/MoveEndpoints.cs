@@ -34,7 +34,9 @@ internal static class MoveEndpoints
         {
             state = Parameters.OneOf(nameof(state), state, "fencing", "draining", "promoting", "cancelling", "altering", "done");
             var (items, page) = new ListQuery(limit, offset, search).Take(
-                moves.List(tenant).Where(move => caller.Sees(move.Tenant) && move.State == (state ?? move.State)), static move => QualifiedName.Of(move.Tenant, move.Topic));
+                moves.List(tenant, withAccepted: evidence == true)
+                    .Where(move => caller.Sees(move.Tenant) && move.State == (state ?? move.State)),
+                static move => QualifiedName.Of(move.Tenant, move.Topic));
             return Results.Json(
                 ListOf(items, evidence) with { Forks = evidence == true ? Array.FindAll(forks.List(tenant), fork => caller.Sees(fork.Tenant)) : null, Page = page }, MoveJson.Default.MoveList);
         }).Produces<MoveList>().For(Scope.Filtered);
@@ -49,13 +51,16 @@ internal static class MoveEndpoints
             .ProducesChange<MoveList>().For(Scope.Filtered);
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
             CancelAsync(control, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
-        app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
-            CloseLossAsync(control, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>().For(Scope.Tenant);
-        app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) =>
-            SettleAsync(control, caller, tenant, fork, discard: false, checksWayBack: false, cancel))
+        app.MapDelete("/v1/moves/{topic}/losses/{region}", (
+            Caller caller, string topic, string region, string? tenant, CancellationToken cancel) =>
+            CloseLossAsync(control, caller, tenant ?? TenantId.Development.Name, topic, region, cancel))
+            .Produces<MoveList>().For(Scope.Tenant);
+        app.MapPost("/v1/forks/{fork}/reconcile", (
+            Caller caller, string fork, string? tenant, bool? withTransactions, CancellationToken cancel) =>
+            SettleAsync(control, caller, tenant, fork, discard: false, isChecked: withTransactions != true, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
         app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, bool? noWayBack, CancellationToken cancel) =>
-            SettleAsync(control, caller, tenant, fork, discard: true, checksWayBack: noWayBack != true, cancel))
+            SettleAsync(control, caller, tenant, fork, discard: true, isChecked: noWayBack != true, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
     }
 
@@ -79,8 +84,9 @@ internal static class MoveEndpoints
     }
 
     /// <summary>202 while the decision is not carried out yet. Repeating the request waits again.</summary>
+    /// <param name="isChecked">False if the operator has accepted the decision's risk.</param>
     private static async Task<IResult> SettleAsync(
-        ControlNode control, Caller caller, string? tenant, string fork, bool discard, bool checksWayBack, CancellationToken cancel)
+        ControlNode control, Caller caller, string? tenant, string fork, bool discard, bool isChecked, CancellationToken cancel)
     {
         // `fed moves` prints the forks of all tenants, so their names work without the tenant.
         var forks = control.Forks;
@@ -92,12 +98,20 @@ internal static class MoveEndpoints
         }
 
         found.ForEach(known => new SelfService(control, caller, known.Tenant).CheckChange(known.Topic));
-        foreach (var known in checksWayBack ? found : [])
+        foreach (var known in isChecked ? found : [])
         {
-            await control.WayBack.CheckForkAsync(known.Tenant, known.Topic, fork, cancel).ConfigureAwait(false);
+            if (discard)
+            {
+                await control.WayBack.CheckForkAsync(known.Tenant, known.Topic, fork, cancel).ConfigureAwait(false);
+            }
+            else
+            {
+                await control.ForkTransactions.CheckAsync(known.Tenant, known.Topic, fork, cancel).ConfigureAwait(false);
+            }
         }
 
-        var (error, message, result) = await forks.SettleAsync(caller.Choose(owners.FirstOrDefault() ?? tenant) ?? TenantId.Development.Name, fork, discard, cancel).ConfigureAwait(false);
+        var owner = caller.Choose(owners.FirstOrDefault() ?? tenant) ?? TenantId.Development.Name;
+        var (error, message, result) = await forks.SettleAsync(owner, fork, discard, caller.Operator.Name, cancel).ConfigureAwait(false);
         return error != Core.Homes.FederationError.None ? Problems.Result(error, message)
             : Results.Json(
                 result!, MoveJson.Default.ForkResource, statusCode: result!.State is "reconciling" or "discarding" ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
@@ -146,11 +160,11 @@ internal static class MoveEndpoints
     }
 
     private static async Task<IResult> CloseLossAsync(
-        ControlNode control, string tenant, string topic, string region, CancellationToken cancel)
+        ControlNode control, Caller caller, string tenant, string topic, string region, CancellationToken cancel)
     {
         await control.Finder.CheckFederatedAsync(tenant, topic, "loss report", cancel).ConfigureAwait(false);
         var moves = control.Moves;
-        var reply = await moves.CloseLossAsync(tenant, topic, region, cancel).ConfigureAwait(false);
+        var reply = await moves.CloseLossAsync(tenant, topic, region, caller.Operator.Name, cancel).ConfigureAwait(false);
         return reply.Error == Core.Homes.FederationError.None
             ? Results.Json(new MoveList([.. moves.List(tenant).Where(m => m.Topic == topic)]), MoveJson.Default.MoveList)
             : Problems.Result(reply.Error, reply.Message);

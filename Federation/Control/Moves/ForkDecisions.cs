@@ -23,14 +23,17 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
 
     /// <summary>Has a fork's records appended to the topic, or deletes the fork. Returns the fork's state, or an error.</summary>
     /// <param name="fork">The name of the fork's topic.</param>
-    public async Task<(FederationError Error, string? Message, ForkResource? Fork)> SettleAsync(string tenant, string fork, bool discard, CancellationToken cancel)
+    /// <param name="by">The operator.</param>
+    public async Task<(FederationError Error, string? Message, ForkResource? Fork)> SettleAsync(
+        string tenant, string fork, bool discard, string by, CancellationToken cancel)
     {
         if (Find(ledger.Image, tenant, fork) is not { Topic.Name: var name })
         {
             return (FederationError.NotFound, $"tenant {tenant} has no fork {fork}; `fed moves` shows the forks", null);
         }
 
-        var reply = await ledger.ExecuteAsync(new FederationCommand.SettleFork(tenant, name, fork, discard), cancel).ConfigureAwait(false);
+        var settle = new FederationCommand.SettleFork(tenant, name, fork, discard) { Operator = by };
+        var reply = await ledger.ExecuteAsync(settle, cancel).ConfigureAwait(false);
         if (reply.Error != FederationError.None)
         {
             return (reply.Error, reply.Message, null);

@@ -27,13 +27,15 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     /// <summary>
     /// The moves in progress, and the last move of each topic if it was a failover, or if its request was answered before it had ended. Also all other open loss reports.
     /// </summary>
-    public MoveResource[] List(string? tenant)
+    /// <param name="withAccepted">Also the losses that operators have accepted, with their names.</param>
+    public MoveResource[] List(string? tenant, bool withAccepted = false)
     {
         var all = ledger.Image.Topics.Values.Where(t => tenant is null || t.Tenant.Name == tenant).ToList();
         var topics = all.FindAll(static t => t.Move is not null || (t.LastMove is { } last && (last.IsFailover || last.TookMs >= MoveRequest.WaitLimit.TotalMilliseconds)));
         var replicas = ReadDraining(topics);
         var latest = topics.Select(t => Describe(t, replicas, t.Move is null ? t.LastMove!.From.Name : null));
-        return [.. latest, .. all.SelectMany(DescribeEarlier), .. all.SelectMany(DescribeRefused)];
+        List<MoveResource> moves = [.. latest, .. all.SelectMany(DescribeEarlier), .. all.SelectMany(DescribeRefused)];
+        return withAccepted ? AcceptedLossList.AddTo(moves, all) : [.. moves];
     }
 
     /// <summary>Starts the moves in the body and waits for them. Returns an error and no moves if the request as a whole is invalid.</summary>
@@ -106,8 +108,9 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     }
 
     /// <summary>Closes a topic's loss reports about a region.</summary>
-    public ValueTask<FederationReply> CloseLossAsync(string tenant, string name, string region, CancellationToken cancel) =>
-        ledger.ExecuteAsync(new FederationCommand.CloseLoss(tenant, name, region), cancel);
+    /// <param name="by">The operator.</param>
+    public ValueTask<FederationReply> CloseLossAsync(string tenant, string name, string region, string by, CancellationToken cancel) =>
+        ledger.ExecuteAsync(new FederationCommand.CloseLoss(tenant, name, region) { Operator = by }, cancel);
 
     /// <summary>Cancels a move, as long as the ledger does not name the new home.</summary>
     public ValueTask<FederationReply> CancelAsync(string tenant, string name, CancellationToken cancel) =>

@@ -58,7 +58,8 @@ internal sealed class SchemaArrivals(
     {
         lock (_arrivals)
         {
-            if (_arrivals.TryGetValue(mirror, out var known) && IsSame(known.Log, log) && (!known.Reading.IsCompleted || known.Covers(offset)))
+            if (_arrivals.TryGetValue(mirror, out var known) && IsSame(known.Log, log)
+                && (!known.Reading.IsCompleted || known.Covers(offset)))
             {
                 return known;
             }
@@ -74,7 +75,8 @@ internal sealed class SchemaArrivals(
     private async Task<bool> ReadAsync(FederatedTopic log, RegionId mirror, long offset, TaskCompletionSource overdue, ITimer timer)
     {
         using var _ = timer;
-        for (var attempt = 1; !stop.IsCancellationRequested && Log is { } now && IsSame(now, log) && now.Mirrors.Contains(mirror); attempt++)
+        var attempt = 0;
+        while (!stop.IsCancellationRequested && Log is { } now && IsSame(now, log) && now.Mirrors.Contains(mirror))
         {
             // Until it has truncated, a mirror may have another record at the offset.
             var (peer, mayDiffer) = (peerOf(mirror), now.CutOf(mirror) is not null);
@@ -88,7 +90,7 @@ internal sealed class SchemaArrivals(
                 overdue.TrySetResult();
             }
 
-            var delay = overdue.Task.IsCompleted ? OverdueDelay : DelayStep * attempt;
+            var delay = overdue.Task.IsCompleted ? OverdueDelay : DelayStep * ++attempt;
             await Task.Delay(delay, clock.Provider, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 

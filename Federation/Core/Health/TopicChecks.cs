@@ -94,7 +94,11 @@ public static class TopicChecks
                 + (fork.IsBeyondCut ? " The fork's transactions may be incomplete, so they are not appended: read them in the fork." : "")
                 + (hasCut ? " If the new home had not caught up since it was added or lost its disk" : " With Apache Kafka")
                 + ", the bundle's groups may have skipped that input: check this before you delete the fork."
-            : HowToRestore(topic, fork) + (WriteGuards.GuardRules.WhyNotAppended(topic) is { } why ? $" But {why}." : ""))
+            : "If an application computes these records from other topics, as Kafka Streams does, it has computed them again, and old "
+                + "results would follow new ones: delete the fork with "
+                + $"`fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. "
+                + $"Otherwise: {HowToRestore(topic, fork)}"
+                + (WriteGuards.GuardRules.WhyNotAppended(topic) is { } why ? $" But {why}." : ""))
         with { Partitions = fork.Waiting().Count };
 
     private static Finding NotFollowing(FederatedTopic topic, TopicFork fork) => FindingKind.MirrorDiverged.About(
@@ -104,9 +108,10 @@ public static class TopicChecks
         $"{(fork.Waiting().Count > 0 ? "First save them, as the finding fork-waiting says. Then " : "")}`fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}` "
             + $"deletes the topic in {fork.Region}, which copies it again from {topic.Home}.");
 
-    private static string HowToRestore(FederatedTopic topic, TopicFork fork) => topic.IsCompacted()
+    private static string HowToRestore(FederatedTopic topic, TopicFork fork) => topic.IsCompacted() && !ForkRules.KnowsNewerKeys(topic)
         ? ForkRules.HowToRestoreKeys(topic, fork)
-        : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.";
+        : $"Append {(topic.IsCompacted() ? "the keys that were not written since" : "them")} to the topic with "
+            + $"`fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.";
 
     private static string Records(IReadOnlyList<OffsetRange> ranges) => Count(ranges.Sum(static range => range.To - range.From), "record");
 

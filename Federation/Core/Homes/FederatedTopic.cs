@@ -148,6 +148,9 @@ public sealed record FederatedTopic(
     /// <summary>The open and the recently closed loss reports that are not about <see cref="LastMove"/>. See <see cref="LossRules"/>.</summary>
     public ImmutableArray<LossFacts> EarlierLosses { get; init; } = [];
 
+    /// <summary>Who has discarded forks and closed loss reports, newest last. See <see cref="AcceptedLosses"/>.</summary>
+    public ImmutableArray<LossAcceptance> Acceptances { get; init; } = [];
+
     /// <summary>After the ledger was restored from a backup: the fencing epochs up to this one may have been used. Otherwise 0.</summary>
     public long ReservedEpoch { get; init; }
 

@@ -100,7 +100,11 @@ public abstract partial record FederationCommand
     /// <summary>An operator's decision about a fork: append its records to the topic, or delete them. Repeating it changes nothing.</summary>
     /// <param name="Fork">The name of the fork's topic.</param>
     /// <param name="Discard">Delete them.</param>
-    public sealed record SettleFork(string Tenant, string Name, string Fork, bool Discard) : OfMove(Tenant, Name);
+    public sealed record SettleFork(string Tenant, string Name, string Fork, bool Discard) : OfMove(Tenant, Name)
+    {
+        /// <summary>Who asks for it; null if that is not known.</summary>
+        public string? Operator { get; init; }
+    }
 
     /// <summary>The home has appended the fork's records of a partition to the topic.</summary>
     public sealed record NoteReconciled(string Tenant, string Name, string Fork, ReconciledRange Range) : OfMove(Tenant, Name)

@@ -40,7 +40,11 @@ public abstract partial record FederationCommand
     public sealed record NoteForkEnds(string Tenant, string Name, string Fork, IReadOnlyList<long> Ends) : OfMove(Tenant, Name);
 
     /// <summary>An operator accepts that the records in a topic's open loss reports about a region are lost. If the region returns with them, it still keeps them as a fork.</summary>
-    public sealed record CloseLoss(string Tenant, string Name, string Region) : OfMove(Tenant, Name);
+    public sealed record CloseLoss(string Tenant, string Name, string Region) : OfMove(Tenant, Name)
+    {
+        /// <summary>Who asks for it; null if that is not known.</summary>
+        public string? Operator { get; init; }
+    }
 
     /// <summary>Gives a topic a higher fencing epoch, and changes nothing else. Ignored while its home moves.</summary>
     /// <param name="FencingEpoch">The present one. A command about an earlier one is ignored.</param>

@@ -67,7 +67,14 @@ public abstract partial record FederationRecord
     }
 
     /// <summary>An operator has closed the topic's loss reports about a region.</summary>
-    public sealed record LossClosed(string Tenant, string Name, string Region) : OfMove(Tenant, Name);
+    public sealed record LossClosed(string Tenant, string Name, string Region) : OfMove(Tenant, Name)
+    {
+        /// <summary>Who has accepted the loss; null if that is not known.</summary>
+        public string? Operator { get; init; }
+
+        /// <summary>When, in milliseconds since the Unix epoch.</summary>
+        public long? AtMs { get; init; }
+    }
 
     /// <summary>The move was cancelled. The home does not change, and its cluster must accept writes again.</summary>
     public sealed record MoveCancelled(string Tenant, string Name) : OfMove(Tenant, Name)
@@ -102,7 +109,19 @@ public abstract partial record FederationRecord
 
     /// <summary>What happens to a fork's records has changed.</summary>
     /// <param name="Fork">The name of the fork's topic.</param>
-    public sealed record ForkSettled(string Tenant, string Name, string Fork, ForkState State) : OfMove(Tenant, Name);
+    public sealed record ForkSettled(string Tenant, string Name, string Fork, ForkState State) : OfMove(Tenant, Name)
+    {
+        /// <summary>Who has discarded the fork; null for other changes, and if that is not known.</summary>
+        public string? Operator { get; init; }
+
+        /// <summary>When, in milliseconds since the Unix epoch.</summary>
+        public long? AtMs { get; init; }
+
+        /// <summary>The fork of a compacted topic is to be appended. An earlier release would append all its records. Not stored.</summary>
+        internal bool IsByKey { get; init; }
+
+        internal override bool NeedsSafeDefaults => IsByKey;
+    }
 
     /// <summary>A partition's records of a fork were appended to the topic.</summary>
     public sealed record ForkReconciled(string Tenant, string Name, string Fork, ReconciledRange Range) : OfMove(Tenant, Name);

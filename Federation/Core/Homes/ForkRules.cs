@@ -74,9 +74,10 @@ public static class ForkRules
         return fork.Missing.Count == 0 ? image.ClusterOf(fork.Region, topic.Tenant).HasLostData(decision) : decision;
     }
 
-    internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.OfMove command) => command switch
+    internal static Decision<FederationRecord, FederationReply> Decide(
+        FederatedTopic topic, FederationCommand.OfMove command, Now now) => command switch
     {
-        FederationCommand.SettleFork settle => Settle(topic, settle),
+        FederationCommand.SettleFork settle => Settle(topic, settle, now),
         FederationCommand.NoteReconciled note
             => Find(topic, note.Fork) is { State: ForkState.Reconciling } fork && fork.Reconciled.All(range => range.Partition != note.Range.Partition)
                 && (note.Read is null || !fork.Waiting().Any(range => IsOutside(range, note.Read)))
@@ -88,7 +89,11 @@ public static class ForkRules
 
     internal static FederatedTopic Apply(FederatedTopic topic, FederationRecord.OfMove record) => record switch
     {
-        FederationRecord.ForkSettled settled => With(topic, settled.Fork, fork => fork with { State = settled.State }),
+        FederationRecord.ForkSettled settled when Find(topic, settled.Fork) is { } known =>
+            With(topic, settled.Fork, fork => fork with { State = settled.State }) with
+            {
+                Acceptances = AcceptedLosses.With(topic, known.Region, [known.FencingEpoch], settled.Operator, settled.AtMs),
+            },
         FederationRecord.ForkReconciled reconciled => With(topic, reconciled.Fork, fork => fork with
         {
             Reconciled = [.. fork.Reconciled, reconciled.Range],
@@ -101,7 +106,7 @@ public static class ForkRules
         _ => topic,
     };
 
-    private static Decision<FederationRecord, FederationReply> Settle(FederatedTopic topic, FederationCommand.SettleFork settle)
+    private static Decision<FederationRecord, FederationReply> Settle(FederatedTopic topic, FederationCommand.SettleFork settle, Now now)
     {
         if (Find(topic, settle.Fork) is not { } fork)
         {
@@ -123,10 +128,23 @@ public static class ForkRules
 
             // A registry ignores a record that is not at the offset for which it was written.
             (ForkState.Kept, false) when topic.IsSchemaLog => Refuse(FederationError.Invalid, $"the registries would ignore appended schemas. {HowToRestoreSchemas(topic, fork)}"),
-            (ForkState.Kept, false) when topic.IsCompacted() =>
-                Refuse(FederationError.Invalid, $"topic {topic.Name} is compacted, so the fork's old values would replace newer ones. {HowToRestoreKeys(topic, fork)}"),
-            (ForkState.Kept, false) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
-            (ForkState.Kept or ForkState.Reconciling or ForkState.Reconciled, true) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Discarding)),
+            (ForkState.Kept, false) when topic.IsCompacted() && !KnowsNewerKeys(topic) => Refuse(
+                FederationError.Invalid,
+                $"topic {topic.Name} is compacted and has a replica on Apache Kafka, so the fork's old values would replace newer ones. "
+                    + HowToRestoreKeys(topic, fork)),
+            (ForkState.Kept, false) when topic.IsCompacted() && NewerFork(topic, fork) is { } newer => Refuse(
+                FederationError.Conflict,
+                $"the fork {KeyOf(topic, newer)} may have newer values of the same keys: reconcile or discard it first"),
+            (ForkState.Kept, false) => Decided(
+                topic,
+                new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling) { IsByKey = topic.IsCompacted() }),
+            (ForkState.Kept or ForkState.Reconciling or ForkState.Reconciled, true) => Decided(
+                topic,
+                new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Discarding)
+                {
+                    Operator = settle.Operator,
+                    AtMs = now.WallMs,
+                }),
             (ForkState.Discarding or ForkState.Discarded, false) => Refuse(FederationError.Conflict, $"the records of {fork.Topic} are deleted"),
             _ => Unchanged(topic),
         };
@@ -138,7 +156,21 @@ public static class ForkRules
         + "can be read. Encryption keys that were refused need nothing. "
         + $"Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
 
-    /// <summary>What an operator does with a fork of a compacted topic.</summary>
+    /// <summary>
+    /// Whether a compacted topic shows which keys were written since a failover, up to the moment of an append. Apache Kafka removes
+    /// tombstones while a fork waits, and cannot append only at a given offset.
+    /// </summary>
+    internal static bool KnowsNewerKeys(FederatedTopic topic) => topic is { KafkaReplicas.IsEmpty: true, IsRebuilt: false };
+
+    /// <summary>Of the forks that one failover has left, the longer one has the later records.</summary>
+    private static TopicFork? NewerFork(FederatedTopic topic, TopicFork fork)
+    {
+        static (long Epoch, long Records) AgeOf(TopicFork one) => (one.FencingEpoch, one.Ranges.Sum(static range => range.To - range.From));
+
+        return topic.Forks.FirstOrDefault(other => other.Waiting().Count > 0 && AgeOf(other).CompareTo(AgeOf(fork)) > 0);
+    }
+
+    /// <summary>What an operator does with a fork of a compacted topic that cannot be appended.</summary>
     internal static string HowToRestoreKeys(FederatedTopic topic, TopicFork fork) =>
         $"Read {PlaceOf(fork)} with a consumer in {fork.Region}, and write the values that you still need to the topic again. "
         + "Transactions that the failover has aborted may begin before the fork: read these records in the topic, with read_uncommitted. It is not compacted while the fork waits. "

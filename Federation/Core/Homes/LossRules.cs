@@ -35,6 +35,11 @@ public static class LossRules
     public static IReadOnlyList<LossReport> Open(FederatedTopic topic) => topic is { LastFailover: 0, EarlierLosses.IsEmpty: true, LastMove: null, Forks.IsEmpty: true } ? []
         : [.. All(topic).Select(facts => LossReport.Of(facts, topic.Bug)).Where(static report => report.IsOpen)];
 
+    /// <summary>The reports that operators have closed, and whose records are still missing.</summary>
+    internal static IEnumerable<LossReport> Closed(FederatedTopic topic) =>
+        All(topic).Where(static facts => facts.IsClosed).Select(static facts => LossReport.Of(facts))
+            .Where(static report => report.Loss == Loss.Closed).DistinctBy(static report => (report.Home!.Region, report.FencingEpoch));
+
     /// <summary>Whether a mirror is a former home that has returned without records, according to an open report.</summary>
     internal static bool HasLostDisk(FederatedTopic topic, RegionId mirror) =>
         topic.Home != mirror && Open(topic).Any(report => report.Home!.Region == mirror && report.Evidence == LossEvidence.Return);
@@ -129,8 +134,9 @@ public static class LossRules
         return [.. all.Where(facts => !forgotten.Contains(facts))];
     }
 
-    internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.CloseLoss close) =>
-        Open(topic).Any(report => report.Home!.Region.Name == close.Region) ? MoveRules.Decided(topic, new FederationRecord.LossClosed(close.Tenant, close.Name, close.Region))
+    internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.CloseLoss close, Now now) =>
+        Open(topic).Any(report => report.Home!.Region.Name == close.Region) ? MoveRules.Decided(
+            topic, new FederationRecord.LossClosed(close.Tenant, close.Name, close.Region) { Operator = close.Operator, AtMs = now.WallMs })
         : All(topic).Any(facts => facts.IsClosed && facts.Home.Region.Name == close.Region) ? MoveRules.Unchanged(topic)
         : MoveRules.Refuse(FederationError.NotFound, $"topic {topic.Name} has no open loss report about {close.Region}; `fed moves` shows the reports");
 
@@ -138,8 +144,10 @@ public static class LossRules
     {
         var region = new RegionId(closed.Region);
         var earlier = topic.EarlierLosses.Concat(Unlisted(topic).Where(facts => facts.Home.Region == region));
+        var epochs = Open(topic).Where(report => report.Home!.Region == region).Select(static report => report.FencingEpoch);
         return topic with
         {
+            Acceptances = AcceptedLosses.With(topic, region, epochs, closed.Operator, closed.AtMs),
             Forks = [.. topic.Forks.Select(fork => fork.Region == region && fork.HasLostRecords ? fork with { IsLossClosed = true } : fork)],
             EarlierLosses = With([], earlier.Select(facts => facts.Home.Region == region ? facts with { IsClosed = true } : facts)),
             LastMove = Current(topic).Any(facts => facts.Home.Region == region && LossReport.Of(facts).IsOpen)

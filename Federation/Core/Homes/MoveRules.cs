@@ -42,11 +42,11 @@ internal static class MoveRules
                 FederationCommand.NoteForkEnds ends => ForkRules.Decide(image, topic, ends),
                 FederationCommand.NoteReturned returned => LossRules.ShowsLostData(image, topic, returned)
                     ? image.ClusterOf(returned.Region, topic.Tenant).HasLostData(Unchanged(topic)) : Unchanged(topic),
-                FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded => ForkRules.Decide(topic, command),
+                FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded => ForkRules.Decide(topic, command, now),
                 FederationCommand.RaiseEpoch => RepairRules.Decide(image, topic, command, now),
                 FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => RepairRules.Decide(image, topic, command, now),
                 FederationCommand.NoteFormerMirror former => Removal.MirrorRemovalRules.Decide(topic, former),
-                FederationCommand.CloseLoss close => LossRules.Decide(topic, close),
+                FederationCommand.CloseLoss close => LossRules.Decide(topic, close, now),
                 FederationCommand.NoteSkipped skipped => SkippedRules.Decide(topic, skipped),
                 FederationCommand.NoteRejoined back => !IsCut(topic, back.Region, back.FencingEpoch) ? Unchanged(topic)
                     : Decided(topic, new FederationRecord.ReplicaRejoined(topic.Tenant.Name, topic.Name, back.Region.Name, back.FencingEpoch, back.IsEmpty)
@@ -175,8 +175,10 @@ internal static class MoveRules
     {
         var earlier = forks.FirstOrDefault(fork => fork.Region == added.Region && fork.FencingEpoch == added.FencingEpoch);
         var ranges = (earlier?.Ranges ?? []).Where(range => added.Ranges.All(other => other.Partition != range.Partition)).Concat(added.Ranges);
+
+        // Failovers that have lost nothing must not make the ledger forget a loss.
         var forgotten = forks.Where(fork => fork != earlier && (fork.Ranges.Count == 0 || fork is { State: ForkState.Reconciled or ForkState.Discarded, HasLostRecords: false }))
-            .SkipLast(MaxForks - 1);
+            .GroupBy(static fork => fork.GivenUp().Count > 0).SelectMany(static alike => alike.SkipLast(MaxForks - 1));
         return [.. forks.Except(forgotten).Where(fork => fork != earlier), added with { Ranges = [.. ranges.OrderBy(range => range.Partition)] }];
     }
 

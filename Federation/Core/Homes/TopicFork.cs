@@ -49,7 +49,9 @@ public enum ForkState
 
 /// <summary>A partition of a fork whose records were appended to the topic.</summary>
 /// <param name="Appended">How many records the topic lacked.</param>
-/// <param name="Present">How many it already had, because their producers had sent them again.</param>
+/// <param name="Present">
+/// How many it already had, because their producers had sent them again. In a compacted topic: their keys have later records.
+/// </param>
 public sealed record ReconciledRange(int Partition, long Appended, long Present);
 
 /// <summary>Records of a region that are in no other region's log of the topic. Immutable.</summary>
@@ -88,6 +90,11 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     /// <summary>The records that are neither reconciled, nor discarded, nor lost.</summary>
     public IReadOnlyList<OffsetRange> Waiting() =>
         State is ForkState.Kept or ForkState.Reconciling ? [.. Unreconciled.Select(Remaining).Where(static range => range.To > range.From)] : [];
+
+    /// <summary>If the fork is discarded: the records that were never appended to the topic.</summary>
+    internal IReadOnlyList<OffsetRange> GivenUp() => State is ForkState.Discarding or ForkState.Discarded
+        ? [.. Unreconciled, .. Missing.Where(lost => Reconciled.Any(done => done.Partition == lost.Partition))]
+        : [];
 
     /// <summary>Whether records are lost, and no operator has discarded the fork.</summary>
     internal bool HasLostRecords => Missing.Count > 0 && State is not (ForkState.Discarding or ForkState.Discarded);

@@ -17,6 +17,7 @@ namespace Federation.Core.LogCopies;
 /// Of transactions, only the committed ones are appended (<see cref="CommittedBatches"/>). One that began before the fork was aborted by
 /// the new home. Its first batches are read from the topic, so that the whole transaction is appended.
 /// </para>
+/// <para>A compacted topic gets only the keys that were not written since (<see cref="KeyAppend"/>).</para>
 /// </summary>
 /// <param name="range">The fork's records of one partition.</param>
 internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, TopicFork fork, OffsetRange range)
@@ -42,10 +43,20 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
 
     private delegate IEnumerable<RegionCall> Steps(List<ReadOnlyMemory<byte>> batches);
 
+    /// <summary>Where the first of the fork's transactions begins, or else the fork.</summary>
+    private long FirstOffset => _begun.Values.Append(range.From).Min();
+
     public IEnumerable<RegionCall> Run(Action<ReconciledRange> result)
     {
         yield return All.One(_log.ReadAbortedAcross(range.Partition, range.From, begun => _begun = begun));
         var committed = new CommittedBatches((offset, identity) => _wanted[offset] = identity);
+        if (topic.IsCompacted())
+        {
+            yield return All.One(ReadOldHome(ForEach(batch => committed.Add(batch.Span))));
+            yield return All.One(MergeByKey(result));
+            yield break;
+        }
+
         var copies = new CopiedRecords { IsHomeRebuilt = topic.IsRebuilt };
         var sought = new HashSet<BatchIdentity>();
         yield return All.One(ReadOldHome(ForEach(batch =>
@@ -122,9 +133,29 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Top
         result(read.Result);
     }
 
+    private IEnumerable<RegionCall> MergeByKey(Action<ReconciledRange> result)
+    {
+        if (!ForkRules.KnowsNewerKeys(topic))
+        {
+            yield return new Fail("the compacted topic has got a replica on Apache Kafka. Save the fork's records, and discard it");
+        }
+
+        var keys = new LackingKeys(range.From);
+        yield return All.One(ReadOldHome(batches =>
+        {
+            var wanted = batches.FindAll(IsWanted);
+            wanted.ForEach(batch => keys.AddOfFork(batch.Span));
+            _records += RecordsIn(wanted);
+            return [];
+        }));
+        var append = new KeyAppend(_log, topic, range.Partition, keys, FirstOffset);
+        yield return All.One(ReadOldHome(batches => append.Run(batches.FindAll(IsWanted))));
+        result(new(range.Partition, append.Appended, _records - append.Appended));
+    }
+
     private IEnumerable<RegionCall> ReadOldHome(Steps each)
     {
-        var before = _log.Reader(range.Partition, _begun.Values.Append(range.From).Min(), range.From);
+        var before = _log.Reader(range.Partition, FirstOffset, range.From);
         yield return All.One(ReadAll(before, batches => each(batches.FindAll(IsBegunBeforeFork))));
         var kept = new LogRange(fork.Region, fork.ClusterNameOf(topic.Tenant), range.Partition, range.From, range.To);
         var reader = new LogReader(kept, ReadFromFork) { IsRemote = fork.Region != topic.Home };

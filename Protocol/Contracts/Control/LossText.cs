@@ -3,9 +3,15 @@ namespace Protocol.Contracts.Control;
 /// <summary>The sentences of a loss report, for `fed moves` and the console. Pure.</summary>
 public static class LossText
 {
+    /// <summary>Whether records are missing or may be, so that <see cref="Explain"/> applies.</summary>
+    public static bool LacksRecords(MoveResource m) =>
+        m is { Loss: "possible" or "lost" or "kept" } or { Loss: "discarded" or "closed", Reason: not null };
+
     /// <summary>Which records a failover left out, and how that is known. The offsets follow it.</summary>
     public static string Explain(MoveResource m) => (m.Loss, m.Evidence) switch
     {
+        ("discarded", _) => $"the topic lacks these records of {m.From} for good, because the fork {m.Fork} was discarded:",
+        ("closed", _) => $"the report is closed. If {m.From} acknowledged records from these offsets on, the topic lacks them:",
         ("kept", _) when m.Reason is not null =>
             $"{m.From} has returned. The home lacks these records, the fork {m.Fork}. Apache Kafka cannot remove them, so they stay in topic {m.Topic} in {m.From}:",
         ("kept", _) => $"{m.From} has returned. These records are not in the topic; {m.From} keeps them as topic {m.Fork}:",
@@ -18,7 +24,7 @@ public static class LossText
     };
 
     /// <summary>The missing offsets of a partition: exactly, or as a bound with its evidence.</summary>
-    public static string Offsets(MoveResource move, AtRiskResource range) => move.Loss == "kept" || move.Evidence == "fence"
+    public static string Offsets(MoveResource move, AtRiskResource range) => move.Loss is "kept" or "discarded" || move.Evidence == "fence"
         ? $"offsets {range.From} to {range.To - 1}"
         : $"from {range.From}{(range.To > range.From ? $"; it had at least {range.To - range.From} more{Source(range)}" : "")}";
 

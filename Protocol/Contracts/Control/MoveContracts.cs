@@ -64,7 +64,7 @@ public sealed record MoveResource
     /// </summary>
     public required string State { get; init; }
 
-    /// <summary>What delays the move, or why it was refused.</summary>
+    /// <summary>What delays the move, or why it was refused. With `?evidence=true`, also who has accepted a loss.</summary>
     public string? Reason { get; init; }
 
     /// <summary>Why control moved the home without an operator's request; absent if there was one.</summary>

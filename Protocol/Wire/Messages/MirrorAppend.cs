@@ -48,6 +48,13 @@ public sealed partial class MirrorAppendRequest
         [Field("0+", Tag = 0, Tagged = "0+")]
         public long CompleteFrom { get; set; } = -1;
 
+        /// <summary>
+        /// With <see cref="IsFromFork"/> and one batch: it is refused with OFFSET_OUT_OF_RANGE unless the log ends at this offset.
+        /// -1: any end. Older brokers ignore this.
+        /// </summary>
+        [Field("0+", Tag = 1, Tagged = "0+")]
+        public long ExpectedEnd { get; set; } = -1;
+
         /// <summary>Whole batches, base offsets included, as they are in the source's log.</summary>
         [Field("0+", Nullable = "0+", Meaning = Meaning.Records)]
         public WireRecords Records { get; set; }

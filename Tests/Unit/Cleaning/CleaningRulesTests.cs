@@ -77,11 +77,25 @@ public class CleaningRulesTests
     }
 
     [Fact]
-    public void A_fork_of_a_compacted_topic_is_not_appended()
+    public void A_fork_of_a_compacted_topic_is_appended_after_newer_forks_and_only_by_this_release()
+    {
+        var ledger = new OrdersLedger(new() { ["cleanup.policy"] = "compact" });
+        ledger.FailOver(Us, [20, 20]);
+        var (shorter, longer) = (ledger.Return(Ap, new(0, 20, 25)), ledger.Return(Eu, new(0, 20, 30)));
+        var reconcile = new FederationCommand.SettleFork("demo", "orders", shorter, Discard: false);
+        Assert.Contains($"{longer} may have newer values", ledger.Do(reconcile).Message, StringComparison.Ordinal);
+
+        var (records, _) = ForkRules.Decide(ledger.Orders, reconcile with { Fork = longer }, now: default);
+        Assert.True(Assert.Single(records).NeedsSafeDefaults);
+    }
+
+    [Fact]
+    public void A_fork_of_a_compacted_topic_that_was_on_Apache_Kafka_is_not_appended()
     {
         var ledger = new OrdersLedger(new() { ["cleanup.policy"] = "compact" });
         ledger.FailOver(Us, [20, 20]);
         var fork = ledger.Return(Eu, new(0, 20, 30));
+        ledger.Image = ledger.Image.WithTopic(ledger.Orders with { IsRebuilt = true });
         Assert.Contains("would replace newer ones", ledger.Do(new FederationCommand.SettleFork("demo", "orders", fork, Discard: false)).Message, StringComparison.Ordinal);
         Assert.Equal(FederationError.None, ledger.Do(new FederationCommand.SettleFork("demo", "orders", fork, Discard: true)).Error);
     }

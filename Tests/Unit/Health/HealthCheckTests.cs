@@ -230,7 +230,12 @@ public sealed class HealthCheckTests
         _ledger.Apply(new FederationRecord.ForkKept("acme", "t", "us", 2, [new(0, 5, 8), new(1, 0, 1)], "t.fork-2"));
         var finding = Assert.Single(TopicChecks.Of(_ledger.Image, 0));
         Assert.Equal("acme.t lacks up to 4 records that the fork t.fork-2 in us has", finding.Evidence);
-        Assert.Equal("Append them to the topic with `fed moves reconcile t.fork-2 --tenant acme`.", finding.Remedy);
+        Assert.StartsWith("If an application computes these records from other topics", finding.Remedy, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "`fed moves discard t.fork-2 --tenant acme`. Otherwise: "
+                + "Append them to the topic with `fed moves reconcile t.fork-2 --tenant acme`.",
+            finding.Remedy,
+            StringComparison.Ordinal);
         _ledger.Apply(new FederationRecord.ForkSettled("acme", "t", "t.fork-2", ForkState.Reconciled));
         Assert.Empty(TopicChecks.Of(_ledger.Image, 0));
     }

@@ -282,7 +282,7 @@ public sealed class HomeMovesTests
         return moves;
     }
 
-    private sealed class Links : IMirrorView
+    internal sealed class Links : IMirrorView
     {
         /// <summary>The mirror that us reports; null for none.</summary>
         public PartitionMirrorStatus? OfUs { get; set; }

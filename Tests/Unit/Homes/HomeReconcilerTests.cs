@@ -248,18 +248,18 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
 
         var forks = new ForkDecisions(_store, Clock.System);
         var name = Assert.Single(Orders.Forks).Topic;
-        var (_, _, reconciled) = await forks.SettleAsync("demo", name, discard: false, TestContext.Current.CancellationToken);
+        var (_, _, reconciled) = await forks.SettleAsync("demo", name, discard: false, "ana", TestContext.Current.CancellationToken);
         Assert.Equal(("reconciled", 1L, 1L), (reconciled!.State, reconciled.Records, reconciled.Appended));
         Assert.Equal(["reconciled 1 from eu"], _us.Done);
         Assert.Equal("reconciled", Assert.Single(_moves.List("demo")).Loss);
         Assert.Equal(reconciled, Assert.Single(forks.List("demo")));
 
-        var (_, _, discarded) = await forks.SettleAsync("demo", name, discard: true, TestContext.Current.CancellationToken);
+        var (_, _, discarded) = await forks.SettleAsync("demo", name, discard: true, "ana", TestContext.Current.CancellationToken);
         Assert.Equal("discarded", discarded!.State);
         Assert.Equal($"discarded {name}", _eu.Done[^1]);
         Assert.Empty(forks.List(tenant: null));
-        Assert.Equal(FederationError.Conflict, (await forks.SettleAsync("demo", name, discard: false, TestContext.Current.CancellationToken)).Error);
-        Assert.Equal(FederationError.NotFound, (await forks.SettleAsync("demo", "other", discard: false, TestContext.Current.CancellationToken)).Error);
+        Assert.Equal(FederationError.Conflict, (await forks.SettleAsync("demo", name, discard: false, "ana", TestContext.Current.CancellationToken)).Error);
+        Assert.Equal(FederationError.NotFound, (await forks.SettleAsync("demo", "other", discard: false, "ana", TestContext.Current.CancellationToken)).Error);
     }
 
     [Fact]

@@ -225,6 +225,18 @@ public class MirrorTests
     }
 
     [Fact]
+    public async Task A_batch_of_a_fork_is_refused_if_the_log_has_grown_since_it_was_read()
+    {
+        await using var world = new PartitionWorld();
+        await world.AppendAsync(PartitionWorld.Batch(3));
+        var (batch, waiter) = (PartitionWorld.Batch(2), new PartitionWorld.Committed());
+        Assert.Equal(ErrorCode.OffsetOutOfRange, world.Partition.AppendFork(batch, 0, waiter, 0, out _, expectedEnd: 2).Error);
+        Assert.Equal(ErrorCode.None, world.Partition.AppendFork(batch, 0, waiter, 0, out _, expectedEnd: 3).Error);
+        Assert.Equal(ErrorCode.None, await waiter.Task);
+        Assert.Equal([0L, 3L], PartitionWorld.BaseOffsets(world.ReadAll()));
+    }
+
+    [Fact]
     public async Task A_long_run_of_batches_is_spread_over_segments()
     {
         var settings = new LogSettings { SegmentBytes = 500 };

@@ -6,7 +6,7 @@ using Tests.Unit.GroupOperations;
 
 namespace Tests.Unit.Tenancy;
 
-/// <summary>Schemas are in the regions that have their records. No test asks the registry of us, because that would add the mirror.</summary>
+/// <summary>Schemas are where their records are. No test asks the registry of us, because that would add the mirror.</summary>
 public sealed class RunningSchemasTests(RunningRegions regions) : IClassFixture<RunningRegions>
 {
     [Fact]

@@ -213,6 +213,44 @@ public sealed class ConsoleSiteTests
     }
 
     [Theory]
+    [InlineData("eu", "kept-value")]
+    [InlineData("us", "Only us has these records")]
+    public async Task The_link_to_a_fork_leads_to_its_records(string region, string expected)
+    {
+        const string Fork = "t.fork-2-x";
+        _region.Answers["/v1/moves"] = _ => new MoveList([]) { Forks = [new("acme", "t", Fork, region, "kept", 1, 0, 0, 1, 0)] };
+        _region.Answers[$"/v1/topics/{Fork}"] = static _ => 404;
+        _region.Answers[$"/kafka/topics/{Fork}/partitions"] = static _ => new[] { new { partition = 0 } };
+        _region.Answers[$"/kafka/topics/{Fork}/partitions/0/offsets"] = static _ => new { end_offset = 1 };
+        _region.Answers[$"/kafka/topics/{Fork}/records"] = static _ => new
+        {
+            records = new[] { new { partition = 0, offset = 0, timestamp = 0, value = "kept-value", headers = Array.Empty<int>() } },
+            cursor = "A",
+            done = true,
+        };
+        var (_, report) = await _region.SendAsync("/console/losses");
+        var (response, html) = await _region.SendAsync(report.Split($"\">{Fork}<")[0].Split('"')[^1]);
+        Assert.Equal(200, response.StatusCode);
+        Assert.Contains(expected, html, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_loss_report_shows_a_discarded_fork_with_its_offsets_and_who_has_accepted_that()
+    {
+        _region.Answers["/v1/moves"] = static _ => new MoveList(
+        [
+            new()
+            {
+                Tenant = "acme", Topic = "orders", From = "us", To = "us", State = "done", Loss = "discarded", Fork = "orders.fork",
+                AtRisk = [new(0, 7, 10)], Reason = "loss accepted by ana",
+            },
+        ]);
+        var (_, report) = await _region.SendAsync("/console/losses");
+        Assert.Contains("offsets 7 to 9", report, StringComparison.Ordinal);
+        Assert.Contains("accepted by ana", report, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(0, "running")]
     [InlineData(Limits.MaxConsoleSearchRecords - 1, "limited")]
     public async Task A_search_stops_at_its_limit(int read, string state)

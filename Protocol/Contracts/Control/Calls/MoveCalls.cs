@@ -21,8 +21,9 @@ internal static class MoveCalls
     public static ControlCall<MoveList> CloseLoss(string topic, string region, string? tenant) =>
         ControlCall.Delete($"/v1/moves/{topic}/losses/{region}", MoveJson.Default.MoveList).With("tenant", tenant);
 
-    public static ControlCall<ForkResource> ReconcileFork(string fork, string? tenant) =>
-        ControlCall.Post($"/v1/forks/{fork}/reconcile", MoveJson.Default.ForkResource).With("tenant", tenant);
+    public static ControlCall<ForkResource> ReconcileFork(string fork, string? tenant, bool withTransactions) =>
+        ControlCall.Post($"/v1/forks/{fork}/reconcile", MoveJson.Default.ForkResource).With("tenant", tenant)
+            .With("withTransactions", withTransactions);
 
     public static ControlCall<ForkResource> DiscardFork(string fork, string? tenant, bool noWayBack = false) =>
         ControlCall.Delete($"/v1/forks/{fork}", MoveJson.Default.ForkResource).With("tenant", tenant).With("noWayBack", noWayBack);

@@ -210,6 +210,9 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         string[] steps = finding.Code switch
         {
             "fork-waiting" when finding.Subject.Name is "demo.app-output" or "demo.app-state" => ["moves discard "],
+
+            // The checks of compacted topics do not know records that are appended by key.
+            "fork-waiting" when world.Ledger.Topics.GetValueOrDefault(finding.Subject.Name)?.IsCompacted() == true => ["moves discard "],
             "fork-waiting" => ["moves reconcile ", "moves discard "],
             "mirror-diverged" when finding.Remedy.StartsWith("First save them", StringComparison.Ordinal) => [],
             "mirror-diverged" or "tenant-move-stuck" => ["moves discard "],
@@ -229,6 +232,9 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         world.Story.Tell($"{finding.Code}: {finding.Evidence}");
         await (finding.Subject.Name == "demo._schemas" ? ImportSchemasAsync(command) : Task.CompletedTask);
         var confirmation = command.Contains(" discard ", StringComparison.Ordinal) ? " --yes" : "";
+
+        // The application that repeats its transactions writes only to the topics whose forks are discarded.
+        confirmation += command.Contains(" reconcile ", StringComparison.Ordinal) ? " --with-transactions" : "";
         return await fed.RunAsync(command["fed ".Length..] + confirmation, world.Plan.Home) == 0;
     }
 

@@ -11,18 +11,22 @@ public sealed class MetricsEndpoint : IDisposable
 {
     // A scraper's request is a few hundred bytes; more is not read.
     private const int MaxRequestBytes = 8192;
+    private const string Ok = "200 OK";
+    private const string Unavailable = "503 Service Unavailable";
+    private const string Unauthorized = "401 Unauthorized\r\nWWW-Authenticate: Bearer";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
 
     private readonly TcpListener _listener;
     private readonly Func<string?> _text;
     private readonly Func<string?> _whyNotReady;
+    private readonly Func<string, bool>? _admits;
     private readonly CancellationTokenSource _stop = new();
 
-    private MetricsEndpoint(IPEndPoint bind, Func<string?> text, Func<string?> whyNotReady)
+    private MetricsEndpoint(IPEndPoint bind, Func<string?> text, Func<string?> whyNotReady, Func<string, bool>? admits)
     {
         _listener = new TcpListener(bind);
-        (_text, _whyNotReady) = (text, whyNotReady);
+        (_text, _whyNotReady, _admits) = (text, whyNotReady, admits);
     }
 
     /// <summary>Opens the port for a process that is always ready.</summary>
@@ -31,9 +35,10 @@ public sealed class MetricsEndpoint : IDisposable
     /// <summary>Opens the port. Throws <see cref="SocketException"/> when it is taken.</summary>
     /// <param name="text">Returns the metrics; null while the process starts.</param>
     /// <param name="whyNotReady">Returns why the process cannot serve; null if it can.</param>
-    public static MetricsEndpoint Start(IPEndPoint bind, Func<string?> text, Func<string?> whyNotReady)
+    /// <param name="admits">Whether a bearer token may read the metrics; null if they need none. Probes never need one.</param>
+    public static MetricsEndpoint Start(IPEndPoint bind, Func<string?> text, Func<string?> whyNotReady, Func<string, bool>? admits = null)
     {
-        var endpoint = new MetricsEndpoint(bind, text, whyNotReady);
+        var endpoint = new MetricsEndpoint(bind, text, whyNotReady, admits);
         endpoint._listener.Start();
         _ = endpoint.AcceptAsync();
         return endpoint;
@@ -74,15 +79,34 @@ public sealed class MetricsEndpoint : IDisposable
         }
     }
 
-    /// <summary>Whether the process is ready for the request, and the body of the answer.</summary>
-    private (bool IsReady, string Text) TextFor(ReadOnlySpan<byte> request)
+    private static string? BearerOf(ReadOnlySpan<byte> request)
+    {
+        const string Header = "Authorization: Bearer ";
+        return Encoding.UTF8.GetString(request).Split("\r\n").TakeWhile(static line => line.Length > 0)
+            .FirstOrDefault(static line => line.StartsWith(Header, StringComparison.OrdinalIgnoreCase))?[Header.Length..].Trim();
+    }
+
+    /// <summary>The status and the body of the answer.</summary>
+    private (string Status, string Text) TextFor(ReadOnlySpan<byte> request)
     {
         var target = request[(request.IndexOf((byte)' ') + 1)..];
         var path = target[..Math.Max(0, target.IndexOfAny(" ?\r"u8))];
-        return path.SequenceEqual("/health/live"u8) ? (true, "live")
-            : path.SequenceEqual("/health/ready"u8) ? (_whyNotReady() is { } why ? (false, why) : (true, "ready"))
-            : _text() is { } metrics ? (true, metrics)
-            : (false, "starting");
+        if (path.SequenceEqual("/health/live"u8))
+        {
+            return (Ok, "live");
+        }
+
+        if (path.SequenceEqual("/health/ready"u8))
+        {
+            return _whyNotReady() is { } why ? (Unavailable, why) : (Ok, "ready");
+        }
+
+        if (_admits is not null && !(BearerOf(request) is { } token && _admits(token)))
+        {
+            return (Unauthorized, "metrics name all tenants: send the token of an operator of the whole federation");
+        }
+
+        return _text() is { } metrics ? (Ok, metrics) : (Unavailable, "starting");
     }
 
     private async Task AnswerAsync(TcpClient client)
@@ -106,10 +130,10 @@ public sealed class MetricsEndpoint : IDisposable
                 length += read;
             }
 
-            var (isReady, text) = TextFor(request.AsSpan(0, length));
+            var (status, text) = TextFor(request.AsSpan(0, length));
             var body = Encoding.UTF8.GetBytes(text);
             var head = Encoding.ASCII.GetBytes(
-                $"HTTP/1.1 {(isReady ? "200 OK" : "503 Service Unavailable")}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
+                $"HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
                 + $"Content-Length: {body.Length}\r\nConnection: close\r\n\r\n");
             await stream.WriteAsync(head, limit.Token).ConfigureAwait(false);
             await stream.WriteAsync(body, limit.Token).ConfigureAwait(false);

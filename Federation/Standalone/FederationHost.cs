@@ -117,7 +117,9 @@ public sealed class FederationHost : IAsyncDisposable
         }
 
         PortCheck.Run(_options.Regions, _options.Node is null ? "shift all ports with --port-offset" : "give the listener another port in the configuration");
-        ServeHealth();
+        var operators = _options.OperatorsFile is null && _options.AdminToken is null ? null
+            : new Control.Http.Operators(_options.OperatorsFile, _options.AdminToken, loggers.CreateLogger("control"), clock);
+        ServeHealth(operators);
         if (_options.Regions is [{ Access: { } access }])
         {
             BrokerAccess.OfProcess = access.Open(loggers.CreateLogger("tls"));
@@ -178,8 +180,7 @@ public sealed class FederationHost : IAsyncDisposable
             Directory = directory,
             Node = _options.Node,
             Tls = tls,
-            Operators = _options.OperatorsFile is null && _options.AdminToken is null ? null
-                : new(_options.OperatorsFile, _options.AdminToken, loggers.CreateLogger("control"), clock),
+            Operators = operators,
             SignOn = _options.SignOn,
             Audit = audit,
 
@@ -318,12 +319,16 @@ public sealed class FederationHost : IAsyncDisposable
     }
 
     /// <summary>Serves the health and metrics of each region that has a listener for them. It opens first, so that a process that waits for others counts as live.</summary>
-    private void ServeHealth()
+    private void ServeHealth(Control.Http.Operators? operators)
     {
         foreach (var options in _options.Regions.Where(static region => region.Metrics is not null))
         {
             RegionHost? Find() => Regions.FirstOrDefault(region => region.Region == options.Region);
-            Own(MetricsEndpoint.Start(options.Metrics!.Bind, () => Find() is { } region ? MetricsOf(region) : null, () => Find() is { } region ? region.NotReadyReason : "starting"));
+            Own(MetricsEndpoint.Start(
+                options.Metrics!.Bind,
+                () => Find() is { } region ? MetricsOf(region) : null,
+                () => Find() is { } region ? region.NotReadyReason : "starting",
+                _options.MetricsNeedOperator ? token => operators?.Find(token) is { Tenants: null } : null));
         }
     }
 

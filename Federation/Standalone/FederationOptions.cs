@@ -49,6 +49,9 @@ public sealed record FederationOptions
     /// </summary>
     public bool HoldsFeatureLevel { get; init; }
 
+    /// <summary>Whether the listener for metrics asks for the token of an operator of the whole federation.</summary>
+    internal bool MetricsNeedOperator { get; init; }
+
     /// <summary>The largest round trip between regions, which leases and timeouts follow. Less than 300 ms counts as 300 ms.</summary>
     public TimeSpan MaxRoundTrip { get; init; }
 

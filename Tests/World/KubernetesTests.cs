@@ -18,7 +18,8 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
 
     private static readonly Dictionary<string, string> Releases = new()
     {
-        ["eu-west"] = $"peers: {{domain: {Domain}, type: ClusterIP}}\nexternal: {{type: NodePort, domain: {Node}, port: 31090, proxyProtocol: true}}",
+        ["eu-west"] = $"peers: {{domain: {Domain}, type: ClusterIP}}\nexternal: {{type: NodePort, domain: {Node}, port: 31090, "
+            + "proxyProtocol: true, proxyNetworks: [10.0.0.0/8]}",
         ["us-east"] = "",
         ["witness"] = "witness: true",
     };

@@ -1,5 +1,5 @@
-# Alert rules for Prometheus. They expect a job named federation that scrapes /metrics of each region's HTTP address, and of the region's other processes at the
-# address in their setting `metrics`. Each rule names its runbook, and has a test: promtool test rules deploy/observe/tests/*.yaml
+# Alert rules for Prometheus. They expect a job named federation that scrapes /metrics of each process at the address in its setting
+# `metrics`. Each rule names its runbook, and has a test: promtool test rules deploy/observe/tests/*.yaml
 groups:
   - name: federation
     rules:

@@ -71,11 +71,6 @@ internal static class OperatorCommand
             throw new CliException($"{file} cannot be written: {e.Message}", ExitCode.Error);
         }
 
-        if (tenants.Length > 0)
-        {
-            Output.Say("With operators of tenants, /metrics at a region's HTTP address needs a token. The address in the setting `metrics` needs none.");
-        }
-
         if (certificate is not null)
         {
             Output.Say($"{name} can use this certificate at https addresses that ask for one: name its files in FED_CERTIFICATE and FED_KEY.");

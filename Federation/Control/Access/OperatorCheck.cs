@@ -36,8 +36,8 @@ internal sealed class OperatorCheck(RegionHttpOptions options, SingleSignOn sign
         var route = ScopeOf(context);
         if (route.Scope is Scope.Everyone or Scope.Monitoring)
         {
-            var who = route.Scope == Scope.Monitoring ? await MonitorOfAsync(context, route).ConfigureAwait(false) : Stranger;
-            context.Features.Set(new Caller(who, isSignedIn: false));
+            var who = route.Scope == Scope.Monitoring ? (await FindAsync(context, route, isRead: true).ConfigureAwait(false)).Found : null;
+            context.Features.Set(new Caller(who ?? Stranger, isSignedIn: false));
             await next(context).ConfigureAwait(false);
             return;
         }
@@ -167,17 +167,5 @@ internal sealed class OperatorCheck(RegionHttpOptions options, SingleSignOn sign
         {
             return (null, null, e);
         }
-    }
-
-    /// <summary>
-    /// Operators of tenants use the region's HTTP address, and could leave their tokens out. So if there are any, health and metrics show tenants there only with a token.
-    /// The HTTP front end always sets X-Forwarded-For.
-    /// </summary>
-    private async Task<Operator> MonitorOfAsync(HttpContext context, RouteScope route)
-    {
-        var (found, _, _) = await FindAsync(context, route, isRead: true).ConfigureAwait(false);
-        var hidesTenants = context.Request.Headers.ContainsKey("X-Forwarded-For")
-            && (options.SignOn.Providers.Count > 0 || options.Operators is { HasTenantOperators: true });
-        return found ?? (hidesTenants ? Stranger : Anonymous);
     }
 }

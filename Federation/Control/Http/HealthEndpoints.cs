@@ -38,7 +38,8 @@ internal static class HealthEndpoints
             {
                 return Problems.Result(
                     StatusCodes.Status403Forbidden,
-                    "metrics name all tenants, and this federation has operators of tenants: send the token of an operator of the whole federation, or use the address in the setting `metrics`");
+                    "metrics name all tenants: send the token of an operator of the whole federation, as "
+                    + "`fed operator prometheus --role viewer` creates it, or use the address in the setting `metrics`");
             }
 
             var text = new StringWriter();

@@ -73,11 +73,6 @@ public sealed partial class Operators
         }
     }
 
-    /// <summary>
-    /// Whether the file has had a line for an operator of tenants since the start. Removing that line must not open what it has closed.
-    /// </summary>
-    public bool HasTenantOperators => Newest().NamesTenants;
-
     /// <summary>What is wrong with the file; null if all of it is in use.</summary>
     public string? Problem => Newest().Problem;
 
@@ -107,8 +102,7 @@ public sealed partial class Operators
             {
                 if (_path is not null && FileState.Of(_path) is var state && state != _state)
                 {
-                    var read = Read(_path);
-                    (_content, _state) = (read with { NamesTenants = read.NamesTenants || before.NamesTenants }, state);
+                    (_content, _state) = (Read(_path), state);
                 }
 
                 _readableAt = _clock.Monotonic;
@@ -116,7 +110,7 @@ public sealed partial class Operators
             catch (InvalidDataException e)
             {
                 var mayBeReplaced = (_clock.Monotonic - _readableAt).TotalMilliseconds <= Limits.UnusableFileGraceMs;
-                (_content, _state) = (new((mayBeReplaced ? before : Content.Empty).ByHash, before.NamesTenants, e.Message), null);
+                (_content, _state) = (new((mayBeReplaced ? before : Content.Empty).ByHash, e.Message), null);
             }
 
             if (_content.Problem is { } problem && problem != before.Problem)
@@ -139,7 +133,7 @@ public sealed partial class Operators
             }
 
             var operators = new Dictionary<string, Operator>(StringComparer.Ordinal);
-            var (number, namesTenants, wrongLines, wrongWords) = (0, false, new List<int>(), new List<string>());
+            var (number, wrongLines, wrongWords) = (0, new List<int>(), new List<string>());
             foreach (var line in File.ReadLines(path))
             {
                 number++;
@@ -150,7 +144,6 @@ public sealed partial class Operators
                 }
 
                 var tenants = parts.Length > 3 ? string.Join(',', parts[3..]).Split(',', StringSplitOptions.RemoveEmptyEntries) : null;
-                namesTenants |= tenants is not null;
                 if (parts is not [_, "viewer" or "admin", { Length: 64 }, ..] || tenants is [] || tenants?.All(TenantId.IsLegal) == false)
                 {
                     wrongLines.Add(number);
@@ -168,7 +161,7 @@ public sealed partial class Operators
             wrongWords.ForEach(word => operators.Remove(word.ToLowerInvariant()));
             var problem = $"{path}:{string.Join(',', wrongLines.Take(MaxNamedLines))}: "
                 + "expected `name viewer|admin hash`, and optionally `tenant,tenant`, as `fed operator` writes it";
-            return new(operators.ToFrozenDictionary(StringComparer.Ordinal), namesTenants, wrongLines.Count > 0 ? problem : null);
+            return new(operators.ToFrozenDictionary(StringComparer.Ordinal), wrongLines.Count > 0 ? problem : null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -179,8 +172,8 @@ public sealed partial class Operators
     [LoggerMessage(Level = LogLevel.Error, Message = "{Problem}. The operators concerned are refused until that is corrected")]
     private static partial void LogProblem(ILogger logger, string problem);
 
-    private sealed record Content(FrozenDictionary<string, Operator> ByHash, bool NamesTenants, string? Problem)
+    private sealed record Content(FrozenDictionary<string, Operator> ByHash, string? Problem)
     {
-        public static readonly Content Empty = new(FrozenDictionary<string, Operator>.Empty, NamesTenants: false, Problem: null);
+        public static readonly Content Empty = new(FrozenDictionary<string, Operator>.Empty, Problem: null);
     }
 }

@@ -15,10 +15,20 @@ internal sealed class ListenerReader
     /// <summary>Listeners that use mutual TLS whenever the machine has a certificate. Only machines of the federation connect to them.</summary>
     private static readonly string[] BetweenMachines = ["link", "peers"];
 
+    /// <summary>Listeners that ask for no credential, with what a client can do there. Only the federation's processes need them.</summary>
+    private static readonly Dictionary<string, string> Harms = new(StringComparer.Ordinal)
+    {
+        ["link"] = "read the records of all tenants",
+        ["peers"] = "join the federation, get its secret, and read the records of all tenants",
+        ["quota"] = "use up the quotas of all tenants",
+    };
+
     private static readonly string[] ListenerSettings =
         ["bind", "advertise", "security", "certificate", "key", "certificates", "authority", "client-authority", ProxyReader.Switch, ProxyReader.Networks, "advertise-inside"];
 
     private readonly List<(ConfigNode Section, IPEndPoint Bind, bool IsDefault)> _listeners = [];
+    private readonly List<(ConfigNode Section, ListenerOptions Listener)> _unprotected = [];
+    private readonly bool _hasTls;
     private readonly string _bind;
     private readonly string _host;
     private readonly CertificateReader _certificates;
@@ -26,7 +36,7 @@ internal sealed class ListenerReader
     /// <param name="tls">The machine's certificate, for listeners without one of their own; null if it has none.</param>
     public ListenerReader(ConfigNode root, TlsFiles? tls)
     {
-        _certificates = new CertificateReader(tls);
+        (_certificates, _hasTls) = (new CertificateReader(tls), tls is not null);
         _bind = WithBrackets(root.Text("bind") ?? "127.0.0.1");
         if (Address.ParseBind(_bind, 1) is null)
         {
@@ -63,7 +73,19 @@ internal sealed class ListenerReader
     public IReadOnlyList<ListenerOptions> Read(ConfigNode role, params (string Name, int Port)[] known)
     {
         var section = role.Section("listeners");
-        return [.. known.Select(listener => Read(section.Section(listener.Name), listener.Name, listener.Port, BetweenMachines.Contains(listener.Name) ? SecureForMachines : SecureForServices))];
+        return [.. known.Select(listener => Read(section.Section(listener.Name), listener.Name, listener.Port, Secure))];
+
+        ListenerOptions Secure(ConfigNode node, ListenerOptions listener)
+        {
+            var needsProtection = Harms.ContainsKey(listener.Name) && !IPAddress.IsLoopback(listener.Bind.Address);
+            if (needsProtection && !_hasTls && !node.HasText("security"))
+            {
+                _unprotected.Add((node, listener));
+            }
+
+            return BetweenMachines.Contains(listener.Name) ? SecureForMachines(node, listener)
+                : SecureForServices(node, listener, needsProtection && _hasTls ? ListenerSecurity.Mtls : ListenerSecurity.Open);
+        }
     }
 
     /// <summary>Reads the listeners of the gateway, to which tenants' clients connect.</summary>
@@ -98,6 +120,19 @@ internal sealed class ListenerReader
 
         static Func<ConfigNode, ListenerOptions, ListenerOptions> Forwarded(Func<ConfigNode, ListenerOptions, ListenerOptions> secure) =>
             (node, listener) => secure(node, listener) with { ProxyNetworks = [.. ProxyReader.ReadNetworks(node)] };
+    }
+
+    /// <summary>Adds a mistake for each listener that would give other machines access to all tenants, unless its settings say so.</summary>
+    /// <param name="used">The names of the listeners that this process opens.</param>
+    public void CheckProtected(IEnumerable<string> used)
+    {
+        foreach (var (section, listener) in _unprotected.Where(one => used.Contains(one.Listener.Name)))
+        {
+            section.Mistake(
+                "security",
+                $"is missing, so everybody who can connect to port {listener.Bind.Port} could {Harms[listener.Name]}; "
+                + "name the files of `fed cert` under `tls`, or write open if your network protects the port");
+        }
     }
 
     /// <summary>Adds a mistake for each listener of the roles that uses the port of another one.</summary>
@@ -228,9 +263,10 @@ internal sealed class ListenerReader
         return SecureForMachines(section, listener);
     }
 
-    private ListenerOptions SecureForServices(ConfigNode section, ListenerOptions listener)
+    private ListenerOptions SecureForServices(ConfigNode section, ListenerOptions listener, ListenerSecurity otherwise)
     {
-        var security = section.Choice("security", ListenerSecurity.Open, ("open", ListenerSecurity.Open), ("tls", ListenerSecurity.Tls), ("mtls", ListenerSecurity.Mtls));
+        var security = section.Choice(
+            "security", otherwise, ("open", ListenerSecurity.Open), ("tls", ListenerSecurity.Tls), ("mtls", ListenerSecurity.Mtls));
         if (security == ListenerSecurity.Open)
         {
             return listener;

@@ -18,9 +18,12 @@ internal static class ProxyReader
         {
             listener.Mistake(Networks, $"has no effect without `{Switch}: true`; add that, or remove the line");
         }
-        else if (texts is [])
+        else if (isOn && texts is null or [])
         {
-            listener.Mistake(Networks, "is empty; name the networks of the load balancers, or remove the line to accept the protocol from all addresses");
+            listener.Mistake(
+                Networks,
+                $"{(texts is null ? "is missing" : "is empty")}; name the networks of the load balancers, as [10.0.0.0/24]. "
+                + "Every client in them can choose the address that ACLs see");
         }
 
         var networks = ReadNetworks(listener);

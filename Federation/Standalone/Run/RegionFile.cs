@@ -157,6 +157,7 @@ internal sealed class RegionFile
             CertificateReader.CheckMachine(_tlsSection, _tls, hosts.Where(static host => !ListenerReader.IsLoopback(host)).Distinct());
         }
 
+        _listeners.CheckProtected(Has(Witness) ? ["peers"] : _roles.Select(static role => role == "control" ? "peers" : role));
         _listeners.CheckPorts(Has("controller") ? _roles.Append("broker").ToHashSet() : _roles);
         CheckMetricsPort(region, witness);
         return new FederationOptions
@@ -175,6 +176,7 @@ internal sealed class RegionFile
             Tls = _tls,
             OperatorsFile = operators,
             AdminToken = adminToken,
+            MetricsNeedOperator = ReadMetricsSecurity(hasOperators: (operators ?? adminToken) is not null),
             SignOn = SignOnReader.Read(
                 controlSection, (operators ?? adminToken) is not null || !Has("control"), needsUrl: Has("control") && !Has("http"),
                 gateway.Tokens?.Audience),
@@ -328,6 +330,17 @@ internal sealed class RegionFile
 
         _root.Mistake("metrics", $"'{text}' is not a local address; {ListenerReader.BindForm}");
         return null;
+    }
+
+    private bool ReadMetricsSecurity(bool hasOperators)
+    {
+        var needsOperator = _root.Choice("metrics-security", false, ("open", false), ("operators", true));
+        if (needsOperator && !hasOperators)
+        {
+            _root.Mistake("metrics-security", "is operators, but this process has none; name their file in `control.operators`");
+        }
+
+        return needsOperator;
     }
 
     /// <summary>Adds a mistake if `metrics` uses the port of a listener. Otherwise the start would fail without the setting's name.</summary>

@@ -26,6 +26,10 @@ internal static class MachineConfig
             ["roles"] = machine.Cluster is null ? machine.Roles : [.. machine.Roles, "broker"],
             ["control-nodes"] = world.Plan.Regions.ToDictionary(static name => name, name => $"{world.ControlOf(name).Address}:18082"),
         };
+        var open = new { security = "open" };
+        file["link"] = new { listeners = new { link = open } };
+        file["control"] = new { listeners = new { peers = open } };
+        file["quota"] = new { listeners = new { quota = open } };
         if (machine.Zone is { } zone)
         {
             file["zone"] = zone;

@@ -31,24 +31,15 @@ public sealed class ReloadedFilesTests : IDisposable
         File.WriteAllText(Watched, $"adam admin {Operators.HashOf("a")}\nbob admin {Operators.HashOf("b")}\n");
         var operators = new Operators(Watched, "root", _log, new Clock(_time));
         File.AppendAllText(Watched, $"bob viewer {Operators.HashOf("b")} Acme\n");
-        Assert.Equal(("adam", null, true), (operators.Find("a")?.Name, operators.Find("b"), operators.HasTenantOperators));
+        Assert.Equal(("adam", null), (operators.Find("a")?.Name, operators.Find("b")));
         Assert.Contains("file:3: expected", Assert.Single(_log.Lines), StringComparison.Ordinal);
 
         File.Move(Watched, Watched + ".old");
         Assert.NotNull(operators.Find("a"));
         _time.Advance(AfterGrace);
-        Assert.Equal((null, "admin", true), (operators.Find("a"), operators.Find("root")?.Name, operators.HasTenantOperators));
+        Assert.Equal((null, "admin"), (operators.Find("a"), operators.Find("root")?.Name));
         File.Move(Watched + ".old", Watched);
         Assert.NotNull(operators.Find("a"));
-    }
-
-    [Fact]
-    public void An_emptied_file_does_not_open_the_metrics()
-    {
-        File.WriteAllText(Watched, $"bob viewer {Operators.HashOf("b")} acme\n");
-        var operators = new Operators(Watched, "root", _log, new Clock(_time));
-        File.WriteAllText(Watched, "");
-        Assert.Equal((null, true), (operators.Find("b"), operators.HasTenantOperators));
     }
 
     [Theory]

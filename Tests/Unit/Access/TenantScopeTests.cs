@@ -104,12 +104,12 @@ public sealed class TenantScopeTests(OperatorWorld world)
     }
 
     [Fact]
-    public async Task Metrics_need_a_token_of_the_federation_only_at_the_address_for_tenants()
+    public async Task Metrics_need_a_token_of_the_federation()
     {
         (await world.With(null).GetAsync("/metrics")).IsRefused(403, "the setting `metrics`");
         var auditor = world.As("auditor");
         await Wait.UntilAsync(async () => (await auditor.GetAsync("/metrics")).Text.Contains("globex", StringComparison.Ordinal));
-        Assert.Contains("globex", await world.With(null).Http.GetStringAsync($"http://127.0.0.1:{world.Port(8082)}/metrics"), StringComparison.Ordinal);
+        Assert.Equal(403, (await world.As("alice").GetAsync("/metrics")).Status);
     }
 
     private static void HasNothingForeign(Route route, Reply reply) =>

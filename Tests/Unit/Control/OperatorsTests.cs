@@ -56,7 +56,8 @@ public sealed class OperatorsTests : IDisposable, ILoggerProvider, ILogger
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(api, "/V1/topics", null));
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(api, "/%561/topics/x", null, method: HttpMethod.Delete));
         Assert.Equal(HttpStatusCode.Forbidden, await AskAsync(api, "/V1/topics/x", "v", method: HttpMethod.Delete));
-        Assert.Equal(HttpStatusCode.OK, await AskAsync(api, "/Metrics", null));
+        Assert.Equal(HttpStatusCode.Forbidden, await AskAsync(api, "/Metrics", null));
+        Assert.Equal(HttpStatusCode.OK, await AskAsync(api, "/Metrics", "v"));
         Assert.Equal(HttpStatusCode.NotFound, await AskAsync(api, "/subjects", null));
 
         const string topic = """{"name":"orders","home":"ap","configs":{"secret":"hidden","retention.ms":"7d"}}""";

@@ -15,6 +15,9 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
     private const string Brokers = Region + "broker: {controllers: [";
     private const string Property = Region + "broker:\n  properties:\n    ";
     private const string OpenBroker = "broker: {listeners: {internal: {security: open}}}\n";
+    private const string OpenServices = "\nFED_LINK_LISTENERS_LINK_SECURITY=open\nFED_CONTROL_LISTENERS_PEERS_SECURITY=open"
+        + "\nFED_QUOTA_LISTENERS_QUOTA_SECURITY=open";
+
     private const string Outside = Region + "host: eu.example\nbind: '*'\n" + OpenBroker;
     private const string Admins = "control: {operators: {folder}/operators}\n";
     private const string ListenForm = "write address:port with a port from 1 to 65535, as 0.0.0.0:9092, [::]:9092 or *:9092";
@@ -53,7 +56,8 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         "region.yaml:4: gateway.listeners.clients.proxy-networks has no effect without `proxy-protocol: true`; add that, or remove the line")]
     [InlineData(
         Clients + "{proxy-protocol: true, proxy-networks: []}",
-        "region.yaml:4: gateway.listeners.clients.proxy-networks is empty; name the networks of the load balancers, or remove the line to accept the protocol from all addresses")]
+        "region.yaml:4: gateway.listeners.clients.proxy-networks is empty; name the networks of the load balancers, as [10.0.0.0/24]. "
+        + "Every client in them can choose the address that ACLs see")]
     [InlineData(
         Clients + "{proxy-protocol: true, proxy-networks: [10.1.2.3/8]}",
         "region.yaml:4: gateway.listeners.clients.proxy-networks '10.1.2.3/8' is not a network; write its first address and the length of its prefix, as 10.0.0.0/8 or fd00::/8")]
@@ -130,7 +134,9 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
 
     // Addresses and ports
     [InlineData(Region + "host: eu.example", "region.yaml:2: host is eu.example, but all listeners bind to loopback, so other machines cannot connect; add `bind: \"*\"`")]
-    [InlineData(Region + "bind: '*'\n" + OpenBroker + Admins, "region.yaml:1: host is missing, but `bind` admits other machines; write the name or address that they use")]
+    [InlineData(
+        Region + "bind: '*'\n" + OpenBroker + Admins + OpenServices,
+        "region.yaml:1: host is missing, but `bind` admits other machines; write the name or address that they use")]
     [InlineData(Region + "bind: eu.example", "region.yaml:2: bind 'eu.example' is not a local address; write an IP address of this machine, or * for all")]
     [InlineData(Http + "{bind: '127.0.0.1:99999'}", "region.yaml:4: http.listeners.http.bind '127.0.0.1:99999' is not a local address; " + ListenForm)]
     [InlineData(Region + "metrics: 9100", "region.yaml:2: metrics '9100' is not a local address; " + ListenForm)]
@@ -243,7 +249,7 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         "region.yaml:6: tls.certificate is {folder}/us/certificate.pem, which is not valid for eu.example, so other machines refuse this one; "
         + "add the name with `fed cert --also eu.example`")]
     [InlineData(
-        Outside,
+        Outside + OpenServices,
         "region.yaml:1: control can be reached from other machines and has no operators: name a file, as `control: {operators: operators}`, which `fed operator` writes, "
         + "or set FED_CONTROL_ADMIN_TOKEN")]
     [InlineData(
@@ -275,7 +281,8 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
     [InlineData(Region + "broker: {id: first}", "region.yaml:2: broker.id 'first' is not a number from 0 to 2147483646")]
     [InlineData(Region + "broker: {listeners: {internal: {security: sasl}}}", "region.yaml:2: broker.listeners.internal.security 'sasl' is not possible; write open or mtls")]
     [InlineData(
-        Region + "host: eu.example\nbind: '*'\n" + Admins + "broker:\n  listeners:\n    internal: {}\n    protected: {bind: '*:19093', security: open}\n    local: {bind: '127.0.0.1:19094'}",
+        Region + "host: eu.example\nbind: '*'\n" + Admins + "broker:\n  listeners:\n    internal: {}\n    protected: {bind: '*:19093', security: open}\n    local: {bind: '127.0.0.1:19094'}"
+        + OpenServices,
         "region.yaml:7: broker.listeners.internal.security is missing, so everybody who can connect to port 19092 could read and write the records of all tenants; "
         + "write mtls, or open if your network protects the port. "
         + "If only this process uses the broker, write `bind: \"127.0.0.1:19092\"` and `advertise: \"127.0.0.1:19092\"` instead")]

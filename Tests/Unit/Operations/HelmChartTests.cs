@@ -44,6 +44,13 @@ public sealed class HelmChartTests : IDisposable
         Assert.Equal(ofClient, region.Gateways[0].ClientZones.Find(IPAddress.Parse("10.0.1.7")));
     }
 
+    [Theory]
+    [InlineData("{}", true)]
+    [InlineData("metricsSecurity: null", true)]
+    [InlineData("{metricsSecurity: open, serviceMonitor: {enabled: true}}", false)]
+    public async Task Other_pods_need_a_token_for_the_metrics(string values, bool needsToken) =>
+        Assert.Equal(needsToken, (await (await HelmRelease.RenderAsync(values)).CheckAsync(1, _folder)).MetricsNeedOperator);
+
     [Fact]
     public async Task A_pod_has_the_identity_provider_with_the_secret_of_its_client()
     {
@@ -154,7 +161,7 @@ public sealed class HelmChartTests : IDisposable
         var release = await HelmRelease.RenderAsync("""
             external: {type: TLSRoute, domain: kafka.example, port: 443, parentRefs: [{name: edge}]}
             tls: {issuer: {name: federation, kind: ClusterIssuer}}
-            serviceMonitor: {enabled: true}
+            serviceMonitor: {enabled: true, tokenSecret: viewer}
             """);
         Assert.Equal(
             ["bootstrap.kafka.example", "eu-1.kafka.example", "eu-2.kafka.example", "eu-3.kafka.example"],
@@ -162,7 +169,8 @@ public sealed class HelmChartTests : IDisposable
         Assert.Equal(
             ["*.eu.fed.svc.cluster.local", "eu-bootstrap.fed.svc.cluster.local", "*.kafka.example"],
             ((YamlSequenceNode)Assert.Single(release.OfKind("Certificate"))["spec"]["dnsNames"]).Select(static name => name.ToString()));
-        Assert.Equal("metrics", (string?)Assert.Single(release.OfKind("ServiceMonitor"))["spec"]["endpoints"][0]["port"]);
+        var scraped = Assert.Single(release.OfKind("ServiceMonitor"))["spec"]["endpoints"][0];
+        Assert.Equal(("metrics", "viewer"), ((string?)scraped["port"], (string?)scraped["authorization"]["credentials"]["name"]));
         Assert.DoesNotContain("fed cert", release.Notes, StringComparison.Ordinal);
     }
 
@@ -195,6 +203,8 @@ public sealed class HelmChartTests : IDisposable
     [InlineData("config: {kafka: {bootstrap: ['a:1'], password: hunter2}}", "FED_KAFKA_PASSWORD")]
     [InlineData("config: {kafka: {bootstrap: ['a:1']}, broker: {rack: a}}", "excludes config.broker")]
     [InlineData("config: {kafka: {user: a}}", "bootstrap")]
+    [InlineData("serviceMonitor: {enabled: true}", "serviceMonitor.tokenSecret is missing")]
+    [InlineData("external: {type: LoadBalancer, domain: kafka.example, proxyProtocol: true}", "external.proxyNetworks is empty")]
     [InlineData("witness: true", "must name the witness eu")]
     [InlineData("redis: {enabled: false}", "name the Redis")]
     [InlineData("{redis: {enabled: false}, config: {quota: {store: 'redis://a:b@redis.example'}}}", "has a password")]

@@ -44,7 +44,9 @@ public class RegionFileTests
 
     [Theory]
     [InlineData("'::1'", "[::1]:9092", "[::1]:9092")]
-    [InlineData("'::'\nhost: 'fd00::7'\ncontrol: {admin-token: abc}\nbroker: {listeners: {internal: {security: open}}}", "[::]:9092", "[fd00::7]:9092")]
+    [InlineData(
+        "'::'\nhost: 'fd00::7'\nroles: [broker, gateway]\ncontrol-nodes: {eu-west: a}\nbroker: {listeners: {internal: {security: open}}}",
+        "[::]:9092", "[fd00::7]:9092")]
     public void The_local_address_can_be_an_IPv6_address(string bind, string listens, string advertised)
     {
         var (options, mistakes) = Read($"region: eu-west\nbind: {bind}\n");

@@ -72,7 +72,7 @@ external:
   parentRefs: []
   # A Secret with tls.crt and tls.key for these names, from a CA that clients trust already. Empty: the Secret under `tls`.
   tlsSecret: ""
-  # Whether the listener accepts the PROXY protocol, and from which networks (default: all).
+  # Whether the listener accepts the PROXY protocol, and the load balancers' networks, which it then needs.
   proxyProtocol: false
   proxyNetworks: []
 
@@ -123,10 +123,16 @@ pod:
 
 imagePullSecrets: []
 
+# The metrics on port 9464 name the topics and groups of all tenants. `operators`: they need the token of an operator of the whole
+# federation, as from `fed operator prometheus --role viewer`. `open`: every pod of the cluster can read them.
+metricsSecurity: operators
+
 serviceMonitor:
   # Needs the Prometheus operator.
   enabled: false
   labels: {}
   interval: 30s
+  # The Secret whose key `token` has that token.
+  tokenSecret: ""
 
 clusterDomain: cluster.local

@@ -9,7 +9,8 @@ region: eu-west
 host: eu-west
 bind: "*"
 
-# Health and metrics of this process.
+# Health and metrics of this process. They name all tenants, so compose.regions.yml does not publish this port. If the tenants' applications
+# share a network with the machines, add `metrics-security: operators`.
 metrics: "*:9464"
 
 # The control nodes replicate the federation's ledger. Changes need five of these nine, so a machine of each region can be lost, or a whole region and one more

@@ -53,12 +53,15 @@ gateway:
       {{- end }}
       {{- if .Values.external.proxyProtocol }}
       proxy-protocol: true
-      {{- with .Values.external.proxyNetworks }}
-      proxy-networks: {{ toJson . }}
-      {{- end }}
+      proxy-networks: {{ toJson .Values.external.proxyNetworks }}
       {{- end }}
     {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* Empty if all pods of the cluster may read the metrics. Those of a witness name no tenant. */}}
+{{- define "federation.metricsNeedToken" -}}
+{{- if and (not .Values.witness) (ne (toString .Values.metricsSecurity) "open") }}true{{ end }}
 {{- end }}
 
 {{/* The settings that differ between the pods, and the secret ones. */}}
@@ -71,6 +74,10 @@ gateway:
 - {name: FED_CONTROL_LISTENERS_PEERS_ADVERTISE, value: {{ quote $peer }}}
 {{- if not .Values.witness }}
 - {name: FED_NODE, value: "$(POD_NAME)"}
+{{- /* Not in the ConfigMap: during an upgrade, pods of the previous image would refuse the setting. */}}
+{{- if include "federation.metricsNeedToken" . }}
+- {name: FED_METRICS_SECURITY, value: operators}
+{{- end }}
 {{- if not .Values.config.kafka }}
 - {name: FED_BROKER_ID, value: "$(POD_INDEX)"}
 {{- end }}

@@ -64,6 +64,10 @@
 {{- fail "config.events.rabbitmq is a secret, which would be in a ConfigMap: use secretVariables.FED_EVENTS_RABBITMQ" }}
 {{- end }}
 
+{{- if and .Values.serviceMonitor.enabled (include "federation.metricsNeedToken" .) (not .Values.serviceMonitor.tokenSecret) }}
+{{- fail "serviceMonitor.tokenSecret is missing: metrics name all tenants, so they need a token of `fed operator prometheus --role viewer`. Name a Secret that has it under the key `token`" }}
+{{- end }}
+
 {{- with .Values.external }}
 {{- if ne (ne .type "None") (not (empty .domain)) }}
 {{- fail "external.type and external.domain belong together: set both, or neither" }}
@@ -85,6 +89,9 @@
 {{- end }}
 {{- if and .proxyNetworks (not .proxyProtocol) }}
 {{- fail "external.proxyNetworks has no effect without external.proxyProtocol" }}
+{{- end }}
+{{- if and .proxyProtocol (not .proxyNetworks) }}
+{{- fail "external.proxyNetworks is empty, so every client could choose the address that ACLs see: name the networks of the load balancers" }}
 {{- end }}
 {{- range $network := .proxyNetworks }}
 {{- if not (contains ":" $network) }}

@@ -31,8 +31,12 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
     /// <summary>Whether a text can be a token: it has to fit into a cookie, and into an HTTP header.</summary>
     public static bool CanHold(string token) => token.Length is > 0 and <= MaxTokenChars && !token.AsSpan().ContainsAnyExceptInRange(' ', '~');
 
-    public void KeepToken(string token, DateTimeOffset? expires = null) =>
+    /// <summary>Passes end with the token that they were issued to, so those of an earlier one are dropped.</summary>
+    public void KeepToken(string token, DateTimeOffset? expires = null)
+    {
+        Remove(PassNames);
         context.Response.Cookies.Append(TokenName, seal.Seal(token, TokenName, expires ?? time.GetUtcNow() + SessionLifetime), Options());
+    }
 
     /// <summary>Unlike the others, this cookie has to arrive with a redirect from another site.</summary>
     public void KeepPending(string provider, PendingSignIn pending, TimeSpan lifetime)

@@ -98,6 +98,9 @@ public sealed record GatewayOptions
     /// <summary>The federation's secret for topic ids and producer ids, at least 16 bytes, the same on all gateways.</summary>
     public required ReadOnlyMemory<byte> Secret { get; init; }
 
+    /// <summary>Whether the operator of a pass still has its rights; null if this process knows no operators. Thread-safe.</summary>
+    public Func<Core.Tenancy.Authentication.RecordPass, bool>? HasOperator { get; init; }
+
     /// <summary>
     /// The cluster id that clients of the open listener see. Null: derived from the secret and the tenant, so it is the same in all regions and after restarts.
     /// </summary>

@@ -76,6 +76,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     public SignInContext SignInContext() => new(Directory, options.Region, options.Clock.WallMs, options.Secret)
     {
         Image = options.Directory?.Image ?? FederationImage.Empty,
+        HasOperator = options.HasOperator,
     };
 
     /// <summary>The tenant's virtual cluster behind one listener.</summary>

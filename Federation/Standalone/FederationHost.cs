@@ -161,6 +161,7 @@ public sealed class FederationHost : IAsyncDisposable
 
         // `fed up` has a folder for each region here, and no region's name has an underscore.
         var usage = new UsageFolder(Path.Combine(_options.DataFolder, "tenant_usage"));
+        bool HasOperator(Core.Tenancy.Authentication.RecordPass pass) => operators?.Backs(pass, ledger.Ledger.Image.Tenants) == true;
         var context = new FederationContext
         {
             Ledger = ledger.Ledger,
@@ -181,12 +182,13 @@ public sealed class FederationHost : IAsyncDisposable
             Node = _options.Node,
             Tls = tls,
             Operators = operators,
+            HasOperator = HasOperator,
             SignOn = _options.SignOn,
             Audit = audit,
 
             // `fed up` listens on loopback, so all its names are known. Other processes may have any name behind a proxy.
             TrustedHosts = _options.Node is null ? new(_options.Regions.SelectMany(static region => region.Http?.Origins ?? [])) : null,
-            Tenants = new RegistryTenants(listed, ledger.Ledger, ledger.Secret, clock),
+            Tenants = new RegistryTenants(listed, ledger.Ledger, ledger.Secret, clock) { HasOperator = HasOperator },
             IsStarted = () => _isStarted,
             Clock = clock,
             Loggers = loggers,

@@ -30,8 +30,11 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
     /// <summary>The directory of <see cref="Names"/>.</summary>
     public ITenantDirectory Listed => listed;
 
+    /// <summary>See <see cref="RecordPass.IsRevoked"/>.</summary>
+    public Func<RecordPass, bool>? HasOperator { get; init; }
+
     /// <summary>The same tenants for the registry of a region, which accepts only those that may use the region.</summary>
-    public RegistryTenants In(RegionId here) => new(listed, ledger, secret, clock, here);
+    public RegistryTenants In(RegionId here) => new(listed, ledger, secret, clock, here) { HasOperator = HasOperator };
 
     /// <inheritdoc />
     public TenantAnswer Find(TenantQuestion question)
@@ -51,12 +54,18 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
         if (RecordPass.IsIn(question.Authorization))
         {
             return RecordPass.Read(secret.Span, question.Authorization!, clock.WallMs) is { } pass && pass.Tenant == (question.PathTenant ?? pass.Tenant) && pass.AccountIn(tenants) is { } own
-                && !pass.IsRevoked(ledger.Image)
+                && !pass.IsRevoked(ledger.Image, HasOperator)
                 ? Admit(own, pass.Principal, pass.MayWrite)
                 : TenantAnswer.Unauthorized;
         }
 
+        // The file knows a tenant only by its name, so its users may be those of a deleted one.
         var answer = listed.Find(question);
+        if (answer.Status == 200 && !IsOpen && tenants.Find(answer.Tenant) is { IsNumbered: true })
+        {
+            answer = TenantAnswer.Unauthorized;
+        }
+
         if (Read(question.Authorization) is not var (user, password) || user.IndexOf('.', StringComparison.Ordinal) is not (>= 0 and var dot))
         {
             return answer;

@@ -213,12 +213,16 @@ public sealed class RegistryNode : IAsyncDisposable
 
         // What comes out of it is bounded by the same limit as what comes in.
         web.UseRequestDecompression();
+
+        // In a federation, an open registry also serves tenants that need credentials.
+        bool MayNameTenants(HttpContext http) => isOpen
+            && (IsOfThisMachine(http) || registries.Opened.All(opened => options.Directory.Names.Contains(opened.Registry.Tenant)));
         web.Run(http => http.Request.Path.Value switch
         {
             _ when options.TrustedHosts?.WhyRefused(name => http.Request.Headers[name]) is { } why => RegistryHttp.ForbidAsync(http.Response, why),
-            "/metrics" when isOpen || http.Connection.LocalPort == options.MetricsPort =>
+            "/metrics" when MayNameTenants(http) || http.Connection.LocalPort == options.MetricsPort =>
                 http.Response.WriteAsync(metrics.Text(registries.Opened.Select(tenant => tenant.Registry))),
-            "/health" => HealthAsync(http, atStart, registries, isOpen),
+            "/health" => HealthAsync(http, atStart, registries, MayNameTenants(http)),
             _ => handler.HandleAsync(http),
         });
         await web.StartAsync(cancel);
@@ -299,6 +303,10 @@ public sealed class RegistryNode : IAsyncDisposable
         var troubles = isReady ? Troubles(registries, isOpen) : "";
         return http.Response.WriteAsync(!isReady ? "starting\n" : troubles.Length > 0 ? $"degraded\n{troubles}" : "ready\n");
     }
+
+    private static bool IsOfThisMachine(HttpContext http) =>
+        http.Connection.RemoteIpAddress is { } client && IPAddress.IsLoopback(client)
+        && !http.Request.Headers.ContainsKey("X-Forwarded-For");
 
     private static string Troubles(TenantRegistries registries, bool isOpen)
     {

@@ -19,7 +19,8 @@ internal static class OperatorCommand
 
     private static readonly Option<string[]> Tenant = new("--tenant")
     {
-        Description = "The operator manages only this tenant, within its quotas and policies. Repeatable (default: the whole federation)",
+        Description = "The operator manages only this tenant, within its quotas and policies. "
+            + "Write acme@2 for the second tenant that has had this name. Repeatable (default: the whole federation)",
     };
 
     public static Command Build()
@@ -49,8 +50,8 @@ internal static class OperatorCommand
     private static string[] TenantsOf(ParseResult parsed)
     {
         string[] tenants = [.. (parsed.GetValue(Tenant) ?? []).SelectMany(static names => names.Split(',', StringSplitOptions.TrimEntries)).Distinct()];
-        return Array.Find(tenants, static tenant => !TenantId.IsLegal(tenant)) is { } wrong
-            ? throw new CliException($"'{wrong}' is not a tenant's name: 1 to 32 of a-z, 0-9 and '-', beginning with a letter", ExitCode.Usage)
+        return Array.Find(tenants, static tenant => NumberedTenant.Parse(tenant) is null) is { } wrong
+            ? throw new CliException($"'{wrong}' is not a tenant's name: {NumberedTenant.Form}", ExitCode.Usage)
             : tenants;
     }
 

@@ -1,4 +1,7 @@
+using Federation.Control.Groups;
 using Federation.Control.Http;
+using Federation.Core.Homes;
+using Federation.Core.SignOn;
 using Federation.Core.Tenancy.Authentication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -9,7 +12,6 @@ namespace Federation.Control.Access;
 /// <summary>`/v1/whoami`: the caller's rights. `/v1/tenants/{tenant}/passes`: an operator's access to a tenant's records and schemas.</summary>
 internal static class AccessEndpoints
 {
-    /// <summary>Only the passes of sign-ins can be revoked. Other operators keep theirs for this long after their removal.</summary>
     private static readonly TimeSpan PassLifetime = TimeSpan.FromMinutes(15);
 
     public static void Map(WebApplication app, RegionHttpOptions options)
@@ -19,7 +21,9 @@ internal static class AccessEndpoints
         app.MapPost("/v1/tenants/{tenant}/passes", (Caller caller, string tenant, RecordPassBody? body) =>
         {
             caller.Reason = body?.Reason;
-            var account = options.Control.Tenants.Ledger.Image.Tenants.Tenants[options.Control.GroupRegions.TenantOf(tenant)];
+            var ledger = options.Control.Tenants.Ledger;
+            var image = ledger.Image;
+            var account = image.Tenants.Tenants[options.Control.GroupRegions.TenantOf(tenant)];
             new SelfService(options.Control, caller, tenant).CheckContents();
             var expiresMs = options.Clock.WallMs + (long)PassLifetime.TotalMilliseconds;
             expiresMs = Math.Min(expiresMs, caller.SignedOn?.ExpiresMs ?? expiresMs);
@@ -28,6 +32,13 @@ internal static class AccessEndpoints
             {
                 SignIn = caller.SignedOn?.SignIn,
             };
+
+            // Release d0d43aa takes every origin of a pass for a sign-in, and would refuse these.
+            if (ledger.HasSafeDefaults && pass.SignIn is null)
+            {
+                pass = pass with { OperatorHash = caller.Operator.Hash, Rule = RuleOf(caller, pass, image) };
+            }
+
             var issued = new RecordPassResource(tenant, pass.Principal, pass.MayWrite, expires, pass.ToHeader(options.Secret.Span))
             {
                 UseIn = account.Regions.Contains(options.Region.Name) ? null : account.Regions.FirstOrDefault(),
@@ -35,6 +46,12 @@ internal static class AccessEndpoints
             return Results.Json(issued, AccessJson.Default.RecordPassResource, statusCode: StatusCodes.Status201Created);
         }).Produces<RecordPassResource>(StatusCodes.Status201Created).For(Scope.Tenant, onlyReads: true);
     }
+
+    /// <summary>Null unless the caller is a pipeline.</summary>
+    private static string? RuleOf(Caller caller, RecordPass pass, FederationImage image) => caller.SignedOn is not { } pipeline ? null
+        : new GrantedRoles(image, pipeline.Identity, isPipeline: true).Rules.Select(name => image.SignInRules[name])
+            .FirstOrDefault(rule => rule.OpensRecords(image, pass.Tenant, pass.MayWrite))?.Fingerprint()
+            ?? throw RefusedException.Forbidden($"{caller.Operator.Name} has just lost its role for tenant {pass.Tenant}");
 
     private static OperatorResource Describe(Caller caller)
     {

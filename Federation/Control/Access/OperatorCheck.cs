@@ -138,6 +138,22 @@ internal sealed class OperatorCheck(RegionHttpOptions options, SingleSignOn sign
             + "if `client-authority` is set there";
     }
 
+    private (Operator? Found, SignedOnOperator? SignedOn, RefusedException? Refusal) OfFile(Operator? listed)
+    {
+        var tenants = options.Control.Tenants.Ledger.Image.Tenants;
+        var found = listed?.Among(tenants);
+        if (found is not { Tenants.Count: 0 })
+        {
+            return (found, null, null);
+        }
+
+        var named = NumberedTenant.Parse(listed!.Tenants![0])!.Value;
+        var latest = tenants.Latest(named.Name);
+        return (null, null, RefusedException.Unauthorized(
+            $"{listed.Name} is an operator of {named}, but the name {named.Name} belongs to another tenant now. "
+            + $"Its operators are added with `fed operator --tenant {latest}`"));
+    }
+
     /// <summary>The file comes first, so its operators never wait for an identity provider.</summary>
     private async Task<(Operator? Found, SignedOnOperator? SignedOn, RefusedException? Refusal)> FindAsync(
         HttpContext context, RouteScope route, bool isRead)
@@ -150,12 +166,12 @@ internal sealed class OperatorCheck(RegionHttpOptions options, SingleSignOn sign
         if (BearerOf(context.Request) is not { } token)
         {
             var fingerprint = CertificatePass.Read(options.Secret.Span, context.Request.Headers.Authorization.ToString());
-            return (fingerprint is null ? null : file.FindCertificate(fingerprint), null, null);
+            return OfFile(fingerprint is null ? null : file.FindCertificate(fingerprint));
         }
 
         if (file.Find(token) is { } listed)
         {
-            return (listed, null, null);
+            return OfFile(listed);
         }
 
         try

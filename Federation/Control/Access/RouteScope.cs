@@ -8,7 +8,7 @@ internal enum Scope
     /// <summary>Needs no token. The answer names no tenant.</summary>
     Everyone,
 
-    /// <summary>Is for monitoring systems, and answers also without a token. The route shows tenants only if <see cref="Caller.SeesAll"/>.</summary>
+    /// <summary>Needs no token, but shows tenants only if <see cref="Caller.SeesAll"/>.</summary>
     Monitoring,
 
     /// <summary>Is about regions or clusters, or sets a tenant's limits. Operators of tenants are refused.</summary>

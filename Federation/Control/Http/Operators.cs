@@ -1,6 +1,8 @@
 using System.Collections.Frozen;
 using System.Security.Cryptography;
 using System.Text;
+using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Authentication;
 using Hosting;
 using Kernel;
 using Kernel.Ids;
@@ -26,11 +28,25 @@ public sealed record Operator(string Name, OperatorRole Role)
 {
     /// <summary>The only tenants that the operator manages, sorted; null for an operator of the whole federation.</summary>
     public IReadOnlyList<string>? Tenants { get; init; }
+
+    /// <summary>The hash of the operator's token or certificate; null unless <see cref="Operators"/> has found the operator.</summary>
+    internal string? Hash { get; init; }
+
+    /// <summary>Replaces the tenants as the file writes them by their names, without those whose name another tenant has.</summary>
+    internal Operator Among(TenantDirectory tenants) => Tenants is null ? this : this with
+    {
+        Tenants =
+        [
+            .. Tenants.Select(NumberedTenant.Parse).OfType<NumberedTenant>().Where(tenant => tenant == tenants.Latest(tenant.Name))
+                .Select(static tenant => tenant.Name).Distinct().Order(StringComparer.Ordinal),
+        ],
+    };
 }
 
 /// <summary>
 /// The operators and the hashes of their tokens and certificates. The file has one line per operator: name, role, and the SHA-256 of the token or of the certificate in
-/// hexadecimal, as `fed operator` writes it. For an operator of tenants, their names follow, separated by commas. A changed file takes effect with the next request.
+/// hexadecimal, as `fed operator` writes it. For an operator of tenants, their names follow, separated by commas, each a
+/// <see cref="NumberedTenant"/>. A changed file takes effect with the next request.
 /// A line with a mistake then admits no operator, and the other lines count. A file that stays unreadable admits none.
 /// A plain hash is enough, because tokens are random and cannot be guessed. Thread-safe.
 /// </summary>
@@ -80,11 +96,7 @@ public sealed partial class Operators
     public static string HashOf(string token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
 
     /// <summary>The operator who has a token; null if unknown. It looks up the token's hash, so response times reveal nothing about other tokens.</summary>
-    public Operator? Find(string token)
-    {
-        var hash = HashOf(token);
-        return hash == _adminHash ? new("admin", OperatorRole.Admin) : Newest().ByHash.GetValueOrDefault(hash);
-    }
+    public Operator? Find(string token) => FindHash(HashOf(token));
 
     /// <summary>
     /// Finds the operator of a client certificate; null if the file does not list the certificate. Clients cannot sign in by sending the certificate as a token: tokens are text,
@@ -92,6 +104,21 @@ public sealed partial class Operators
     /// </summary>
     /// <param name="fingerprint">The certificate's SHA-256, in lower-case hexadecimal.</param>
     public Operator? FindCertificate(string fingerprint) => Newest().ByHash.GetValueOrDefault(fingerprint);
+
+    /// <summary>Whether the token or certificate to which a pass was issued could still get that pass.</summary>
+    internal bool Backs(RecordPass pass, TenantDirectory tenants)
+    {
+        if (pass.OperatorHash is null || FindHash(pass.OperatorHash)?.Among(tenants) is not { } who)
+        {
+            return false;
+        }
+
+        var isAdmin = who.Role == OperatorRole.Admin;
+        return who.Tenants is null ? isAdmin : who.Tenants.Contains(pass.Tenant) && (isAdmin || !pass.MayWrite);
+    }
+
+    private Operator? FindHash(string hash) =>
+        hash == _adminHash ? new("admin", OperatorRole.Admin) { Hash = hash } : Newest().ByHash.GetValueOrDefault(hash);
 
     private Content Newest()
     {
@@ -144,7 +171,8 @@ public sealed partial class Operators
                 }
 
                 var tenants = parts.Length > 3 ? string.Join(',', parts[3..]).Split(',', StringSplitOptions.RemoveEmptyEntries) : null;
-                if (parts is not [_, "viewer" or "admin", { Length: 64 }, ..] || tenants is [] || tenants?.All(TenantId.IsLegal) == false)
+                if (parts is not [_, "viewer" or "admin", { Length: 64 }, ..] || tenants is []
+                    || tenants?.Any(static tenant => NumberedTenant.Parse(tenant) is null) == true)
                 {
                     wrongLines.Add(number);
                     wrongWords.AddRange(parts);
@@ -154,6 +182,7 @@ public sealed partial class Operators
                 operators[parts[2].ToLowerInvariant()] = new(parts[0], parts[1] == "admin" ? OperatorRole.Admin : OperatorRole.Viewer)
                 {
                     Tenants = tenants?.Distinct().Order(StringComparer.Ordinal).ToArray(),
+                    Hash = parts[2].ToLowerInvariant(),
                 };
             }
 

@@ -26,6 +26,8 @@ public static class ClusterLedgers
 
         public bool AllowsLongerLeases => ledger.AllowsLongerLeases;
 
+        public bool HasSafeDefaults => ledger.HasSafeDefaults;
+
         public bool HasCaughtUp => ledger.HasCaughtUp;
 
         public ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default) => ledger.ExecuteAsync(command, cancel);

@@ -34,6 +34,9 @@ public sealed class ControlStore : IControlLedger, IDisposable
 
     public FederationImage Image => _host.Image;
 
+    /// <inheritdoc/>
+    public bool HasSafeDefaults => _host.Status.Level >= ControlCodec.SafeDefaults;
+
     public event Action? Changed;
 
     /// <summary>Why the ledger cannot be changed, for example because the disk is full; null if it can. A later change succeeds when the reason is gone.</summary>

@@ -19,6 +19,9 @@ public interface IControlLedger : IFederationView
     /// <summary>Whether all replicas wait for leases as long as the announced `max-round-trip` requires. Older versions do not.</summary>
     bool AllowsLongerLeases => true;
 
+    /// <summary>Whether no process of release d0d43aa can run in the federation any more.</summary>
+    bool HasSafeDefaults => true;
+
     /// <summary>Whether the image has all changes that were made before this process started. A stored copy may lack a failover.</summary>
     internal bool HasCaughtUp => true;
 

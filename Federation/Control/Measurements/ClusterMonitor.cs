@@ -198,7 +198,8 @@ internal sealed class ClusterMonitor : IAsyncDisposable
     private void CountStored(ClusterSample cluster, FederationImage image)
     {
         var used = cluster.Stored.Where(tenant => image.Tenants.Find(tenant.Key) is not null)
-            .Select(static tenant => (tenant.Key, new TenantUsage(0, 0, 0, tenant.Value.Bytes ?? 0, tenant.Value.RemoteBytes)));
+            .Select(tenant =>
+                (UsageNames.KeyOf(image.Tenants, tenant.Key), new TenantUsage(0, 0, 0, tenant.Value.Bytes ?? 0, tenant.Value.RemoteBytes)));
         if (_stored.Add(used, _clock.WallMs) is { } sheet)
         {
             _region.Usage?.Put(sheet);

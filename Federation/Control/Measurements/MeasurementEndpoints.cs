@@ -65,7 +65,9 @@ internal static class MeasurementEndpoints
                 throw RefusedException.Invalid("the format is json or csv");
             }
 
-            var report = await options.Control.Usage.ReportAsync(MonthOf(month), AudienceOf(caller, tenant), total == true, regions == true, cancel).ConfigureAwait(false);
+            var report = await options.Control.Usage.ReportAsync(
+                options.Control.Tenants.Ledger.Image.Tenants, MonthOf(month), AudienceOf(caller, tenant), total == true, regions == true,
+                cancel).ConfigureAwait(false);
 
             // A deleted tenant still has to be charged.
             if (report.Rows.Length == 0)

@@ -91,6 +91,9 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     /// <inheritdoc/>
     public bool AllowsLongerLeases => _replica?.Status.Level >= ControlCodec.Guarantees;
 
+    /// <inheritdoc/>
+    public bool HasSafeDefaults => _replica?.Status.Level >= ControlCodec.SafeDefaults;
+
     bool IControlLedger.HasCaughtUp => _isCurrent.Task.IsCompleted;
 
     /// <summary>Opens the copy in a folder, which may be empty, and begins to follow. Throws <see cref="InvalidDataException"/> when the copy is damaged.</summary>

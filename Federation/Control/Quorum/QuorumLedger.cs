@@ -78,6 +78,9 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     /// <inheritdoc/>
     public bool AllowsLongerLeases => Status?.Level >= ControlCodec.Guarantees;
 
+    /// <inheritdoc/>
+    public bool HasSafeDefaults => Status?.Level >= ControlCodec.SafeDefaults;
+
     bool IControlLedger.HasCaughtUp => _host?.Ready.IsCompletedSuccessfully == true;
 
     /// <summary>Whether this node has a state of the ledger. The replica of a node that still joins, or was stopped while it joined, has none.</summary>

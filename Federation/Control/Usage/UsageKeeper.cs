@@ -1,6 +1,8 @@
 using Federation.Control.Measurements;
 using Federation.Control.Regions;
+using Federation.Core.Homes;
 using Federation.Core.Measurements;
+using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Usage;
 using Hosting;
 using Kernel;
@@ -15,6 +17,9 @@ namespace Federation.Control.Usage;
 /// <param name="PeerOf">See <see cref="ControlOptions.PeerOf"/>.</param>
 public sealed record UsageOptions(RegionId Region, UsageFolder Folder, Func<TrafficReport> Take, Func<RegionId, IRegionPeer?> PeerOf, Clock Clock, ILogger Logger)
 {
+    /// <summary>Says which tenant has a name.</summary>
+    public required IFederationView Ledger { get; init; }
+
     /// <summary>Whether this process is the region's active control node.</summary>
     public Func<bool> IsActive { get; init; } = static () => true;
 
@@ -45,6 +50,10 @@ public sealed class UsageKeeper : IAsyncDisposable
     private readonly Dictionary<(RegionId Region, bool IsSent), Instant> _compared = [];
     private readonly Dictionary<string, long> _linkBytes = new(StringComparer.Ordinal);
     private Instant _takenAt;
+
+    // The tenants at the last count, and at the last change of the ledger.
+    private TenantDirectory _counted;
+    private TenantDirectory _seen;
     private Instant? _copiedAt;
     private long _sentChanges;
     private IRegionPeer? _control;
@@ -55,6 +64,8 @@ public sealed class UsageKeeper : IAsyncDisposable
         (_options, _counter, _takenAt) = (options, new(options.Region, Guid.NewGuid()), options.Clock.Monotonic);
         _counting = new("saving the usage of tenants", TrafficSeries.ReportInterval, options.Clock, options.Logger);
         _copying = new("copying the usage of tenants", CopyInterval, options.Clock, options.Logger);
+        _counted = _seen = options.Ledger.Image.Tenants;
+        options.Ledger.Changed += CountIfDeleted;
         _counting.Start(CountAsync);
         _copying.Start(CopyAsync);
     }
@@ -72,6 +83,7 @@ public sealed class UsageKeeper : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _options.Ledger.Changed -= CountIfDeleted;
         await _counting.DisposeAsync().ConfigureAwait(false);
         await _copying.DisposeAsync().ConfigureAwait(false);
         Count();
@@ -91,6 +103,18 @@ public sealed class UsageKeeper : IAsyncDisposable
         }
     }
 
+    /// <summary>Traffic is counted by name. So that of a deleted tenant is taken before another one gets its name.</summary>
+    private void CountIfDeleted()
+    {
+        var now = _options.Ledger.Image.Tenants;
+        var before = Interlocked.Exchange(ref _seen, now);
+        if (!ReferenceEquals(before, now) && now.Tenants.Values.Any(
+            account => account.State == TenantState.Deleted && before.Find(account.Id.Name) is { State: not TenantState.Deleted }))
+        {
+            _counting.Wake();
+        }
+    }
+
     private TrafficReport Count()
     {
         var now = _options.Clock.Now;
@@ -106,12 +130,16 @@ public sealed class UsageKeeper : IAsyncDisposable
             _linkBytes.Clear();
         }
 
-        if (_counter.Add(used, now.WallMs) is { } sheet)
+        var before = _counted;
+        _counted = _options.Ledger.Image.Tenants;
+        if (_counter.Add(used.Select(one => (KeyOf(one.Key), one.Item2)), now.WallMs) is { } sheet)
         {
             _options.Folder.Put(sheet);
         }
 
         return report;
+
+        string KeyOf(string name) => UsageNames.KeyOf(before.Find(name) is { State: not TenantState.Deleted } ? before : _counted, name);
     }
 
     private async Task<TimeSpan> CountAsync(CancellationToken cancel)

@@ -5,7 +5,11 @@ namespace Federation.Core.Homes;
 public abstract partial record FederationRecord
 {
     /// <summary>Rules for single sign-on were set, and those with some names were removed.</summary>
-    public sealed record SignInRulesChanged(IReadOnlyList<SignInRule> Set, IReadOnlyList<string> Removed) : FederationRecord;
+    public sealed record SignInRulesChanged(IReadOnlyList<SignInRule> Set, IReadOnlyList<string> Removed) : FederationRecord
+    {
+        internal override bool NeedsSafeDefaults =>
+            Set.Any(static rule => rule.Tenants.Any(static tenant => tenant.Contains('@', StringComparison.Ordinal)));
+    }
 
     /// <summary>Sign-ins have begun, and those with some ids were ended or have expired.</summary>
     public sealed record SignInsChanged(IReadOnlyList<OperatorSignIn> Begun, IReadOnlyList<string> Ended) : FederationRecord;

@@ -39,6 +39,12 @@ public abstract partial record FederationRecord
         /// <inheritdoc cref="TenantAccount.CreatedMs"/>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public long CreatedMs { get; init; }
+
+        /// <inheritdoc cref="TenantAccount.IsNumbered"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsNumbered { get; init; }
+
+        internal override bool NeedsSafeDefaults => IsNumbered;
     }
 
     /// <summary>A tenant may use other regions, or has another plan.</summary>

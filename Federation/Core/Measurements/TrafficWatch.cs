@@ -1,5 +1,6 @@
 using Federation.Core.Connections;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
 using Kernel;
 
 namespace Federation.Core.Measurements;
@@ -34,6 +35,7 @@ public sealed class TrafficWatch(long startedMs)
     private readonly List<(TrafficReport Report, long AtMs)> _waiting = [];
     private Dictionary<string, Guid> _ids = [];
     private Dictionary<Guid, string> _names = [];
+    private TenantDirectory? _observed;
     private long _lastMs = startedMs;
 
     /// <summary>When the samples begin.</summary>
@@ -87,11 +89,12 @@ public sealed class TrafficWatch(long startedMs)
             _topics.Remove(name);
         }
 
-        foreach (var tenant in _tenants.Keys.Where(tenant => image.Tenants.Find(tenant) is null))
+        foreach (var tenant in _tenants.Keys.Where(tenant => IsGone(image.Tenants.Find(tenant))))
         {
             _tenants.Remove(tenant);
         }
 
+        _observed = image.Tenants;
         ForgetProducers(beganMs);
         var waiting = _waiting.ConvertAll(one => (Report: AddToTopics(one.Report, one.AtMs), one.AtMs));
         _waiting.Clear();
@@ -121,6 +124,10 @@ public sealed class TrafficWatch(long startedMs)
     ];
 
     private static TrafficSeries NewHour() => new(StepSeconds, steps: 360);
+
+    /// <summary>Whether the traffic under a tenant's name is that of a deleted one. The name may have a new tenant already.</summary>
+    private bool IsGone(TenantAccount? account) => account is not { State: not TenantState.Deleted }
+        || _observed?.Find(account.Id.Name)?.Incarnation < account.Incarnation;
 
     /// <summary>Returns what is left, because its topics are unknown.</summary>
     private TrafficReport AddToTopics(TrafficReport report, long atMs)

@@ -13,8 +13,8 @@ internal sealed class GrantedRoles
         Rules = [.. rules.Select(static rule => rule.Name)];
         SeesAll = rules.Exists(static rule => rule.IsOfFederation);
         ChangesAll = rules.Exists(static rule => rule is { IsOfFederation: true, IsAdmin: true });
-        Tenants = TenantsOf(rules);
-        AdminOf = TenantsOf(rules.Where(static rule => rule.IsAdmin));
+        Tenants = TenantsOf(image, rules);
+        AdminOf = TenantsOf(image, rules.Where(static rule => rule.IsAdmin));
     }
 
     /// <summary>The names of the rules that match. Without any, there is no access.</summary>
@@ -34,6 +34,6 @@ internal sealed class GrantedRoles
 
     public bool MayUseRecords(string tenant, bool writes) => ChangesAll || (writes ? AdminOf : Tenants).Contains(tenant);
 
-    private static string[] TenantsOf(IEnumerable<SignInRule> rules) =>
-        [.. rules.SelectMany(static rule => rule.Tenants).Distinct().Order(StringComparer.Ordinal)];
+    private static string[] TenantsOf(FederationImage image, IEnumerable<SignInRule> rules) =>
+        [.. rules.SelectMany(rule => rule.TenantsIn(image)).Distinct().Order(StringComparer.Ordinal)];
 }

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Federation.Core.Homes;
 using Kernel;
 using Kernel.Ids;
@@ -8,6 +10,7 @@ namespace Federation.Core.SignOn;
 /// <param name="Claims">All must match. Each is name=value, and a value that ends with :* or /* is a prefix.</param>
 /// <param name="IsAdmin">False for the role viewer.</param>
 /// <param name="IsOfFederation">Whether the role is for the whole federation. Then there are no tenants.</param>
+/// <param name="Tenants">Each is written as a <see cref="NumberedTenant"/>.</param>
 public sealed record SignInRule(
     string Name, string Provider, IReadOnlyList<string> Claims, bool IsAdmin, bool IsOfFederation, IReadOnlyList<string> Tenants)
 {
@@ -18,6 +21,17 @@ public sealed record SignInRule(
         ? claims.Any(claim => claim.AsSpan().StartsWith(wanted.AsSpan(0, wanted.Length - 1), StringComparison.Ordinal))
         : claims.Contains(wanted));
 
+    /// <summary>Whether its role allows a pass for a tenant.</summary>
+    internal bool OpensRecords(FederationImage image, string tenant, bool writes) =>
+        IsOfFederation ? IsAdmin : TenantsIn(image).Contains(tenant) && (IsAdmin || !writes);
+
+    /// <summary>The names of its tenants, without those whose name another tenant has.</summary>
+    internal IEnumerable<string> TenantsIn(FederationImage image) => Tenants.Select(image.Tenants.NameOf).OfType<string>();
+
+    /// <summary>Equal for rules that match the same people or pipelines.</summary>
+    internal string Fingerprint() => Convert.ToHexStringLower(
+        SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', Claims.Order(StringComparer.Ordinal).Prepend(Provider)))));
+
     /// <summary>Everything but the name, in words.</summary>
     internal string Describe() => $"{(IsAdmin ? "admin" : "viewer")} of {(IsOfFederation ? "the federation" : string.Join(',', Tenants))}"
         + $" for {Provider} with '{string.Join("' and '", Claims)}'";
@@ -25,7 +39,8 @@ public sealed record SignInRule(
     /// <summary>Null if the rule is valid.</summary>
     internal string? WhyInvalid()
     {
-        if (Tenants.Prepend(Provider).Prepend(Name).FirstOrDefault(static name => !TenantId.IsLegal(name)) is { } illegal)
+        var tenants = Tenants.Select(static tenant => tenant is null ? "" : NumberedTenant.Parse(tenant)?.Name ?? tenant);
+        if (tenants.Prepend(Provider).Prepend(Name).FirstOrDefault(static name => !TenantId.IsLegal(name)) is { } illegal)
         {
             return $"'{illegal}' is not a name of a rule, a provider or a tenant: {FederationLedger.Names}";
         }

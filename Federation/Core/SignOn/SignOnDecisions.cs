@@ -24,6 +24,16 @@ internal static class SignOnDecisions
         var record = new FederationRecord.SignInRulesChanged(
             [.. change.Set.Where(rule => image.SignInRules.GetValueOrDefault(rule.Name)?.Describe() != rule.Describe())],
             [.. change.Removed.Where(image.SignInRules.ContainsKey)]);
+
+        // A file with rules outlives a tenant, and would give its people the next one with that name.
+        if (record.Set.SelectMany(static rule => rule.Tenants).FirstOrDefault(name => image.Tenants.Find(name) is { IsNumbered: true })
+            is { } reused)
+        {
+            return Refuse(
+                FederationError.Conflict,
+                $"a rule names {reused}, which was deleted: remove it, or write {image.Tenants.Latest(reused)} for the later tenant");
+        }
+
         if (Apply(image, record).SignInRules.Count > Limits.MaxSignInRules)
         {
             return Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxSignInRules} rules");
@@ -72,10 +82,13 @@ internal static class SignOnDecisions
     };
 
     /// <summary>The rules without a deleted tenant, so that its people get no role in the next tenant with that name.</summary>
-    public static ImmutableSortedDictionary<string, SignInRule> RulesWithout(FederationImage image, string tenant) =>
-        image.SignInRules.Values.Where(rule => rule.Tenants.Contains(tenant))
-            .Select(rule => rule with { Tenants = [.. rule.Tenants.Except([tenant])] })
+    public static ImmutableSortedDictionary<string, SignInRule> RulesWithout(FederationImage image, string tenant)
+    {
+        string[] written = [tenant, image.Tenants.Latest(tenant).ToString()];
+        return image.SignInRules.Values.Where(rule => rule.Tenants.Intersect(written).Any())
+            .Select(rule => rule with { Tenants = [.. rule.Tenants.Except(written)] })
             .Aggregate(image.SignInRules, (all, rule) => rule.Tenants.Count == 0 ? all.Remove(rule.Name) : all.SetItem(rule.Name, rule));
+    }
 
     private static Decision Done(params FederationRecord[] records) => new(records, new(FederationError.None));
 

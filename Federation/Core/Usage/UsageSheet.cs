@@ -49,7 +49,7 @@ public sealed record UsageSheet(SheetId Id, long Version, IReadOnlyDictionary<st
 {
     /// <summary>Whether a counter can have written it.</summary>
     public bool IsLegal() => Id.IsLegal() && Version > 0 && Tenants is not null && Tenants.All(static tenant =>
-        TenantId.IsLegal(tenant.Key)
+        NumberedTenant.Parse(tenant.Key) is not null
             && tenant.Value is { BytesIn: >= 0, RecordsIn: >= 0, BytesOut: >= 0, StoredBytes: >= 0, RemoteBytes: >= 0, LinkBytes: >= 0 }
             && tenant.Value.ZoneBytes >= 0);
 

@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Wire;
@@ -33,7 +34,15 @@ internal sealed class DescribeTransactionsApi : GroupsApi<DescribeTransactionsRe
         }
     }
 
-    protected override void Clean(GatewayRequest r, DescribeTransactionsResponse response) => r.Tenant.Filter.Transactions(response);
+    protected override void Clean(GatewayRequest r, DescribeTransactionsResponse response)
+    {
+        r.Tenant.Filter.Transactions(response);
+        if (r.Tenant.Incarnation > 0)
+        {
+            response.TransactionStates = response.TransactionStates.ConvertAll(
+                one => RetiredTransactionalIds.IsRetired(one) ? Refused(one.TransactionalId, ErrorCode.TransactionalIdNotFound) : one);
+        }
+    }
 
     protected override void Merge(DescribeTransactionsResponse into, DescribeTransactionsResponse part) =>
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);

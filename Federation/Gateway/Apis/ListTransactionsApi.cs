@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Kernel;
@@ -57,8 +58,43 @@ internal sealed class ListTransactionsApi : GatewayApi<ListTransactionsRequest, 
             TransactionStates = [.. parts.SelectMany(static part => part.TransactionStates).DistinctBy(static transaction => transaction.TransactionalId)],
         };
         r.Tenant.Filter.Transactions(merged);
+        if (r.Tenant.Incarnation > 0 && !await TryRemoveRetiredAsync(r, merged).ConfigureAwait(false))
+        {
+            return new() { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress };
+        }
+
         r.ToTenant(merged);
         return merged;
+    }
+
+    /// <summary>Removes the ids of a deleted tenant with the same name. False if a coordinator has not said which these are.</summary>
+    private static async Task<bool> TryRemoveRetiredAsync(GatewayRequest r, ListTransactionsResponse answer)
+    {
+        var idle = answer.TransactionStates.Where(static one => one.TransactionState == RetiredTransactionalIds.State)
+            .Select(static one => one.TransactionalId);
+        var hidden = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var ids in idle.Chunk(RetiredTransactionalIds.PerRequest))
+        {
+            await CoordinatorCalls.LookUpAsync(r, isTransaction: true, [.. ids]).ConfigureAwait(false);
+            foreach (var part in ids.GroupBy(id => CoordinatorCalls.Find(r, isTransaction: true, id)))
+            {
+                var question = new DescribeTransactionsRequest { TransactionalIds = [.. part] };
+                using var reply = part.Key is null ? null
+                    : await r.AskFirstAsync<DescribeTransactionsResponse>(part.Key, question, 0).ConfigureAwait(false);
+                if (reply?.Message.TransactionStates is not { } described
+                    || described.Exists(static one => (ErrorCode)one.ErrorCode is not (ErrorCode.None or ErrorCode.TransactionalIdNotFound)))
+                {
+                    part.ToList().ForEach(id => CoordinatorCalls.Forget(r, isTransaction: true, id));
+                    return false;
+                }
+
+                hidden.UnionWith(described.Where(static one => one.ErrorCode != 0 || RetiredTransactionalIds.IsRetired(one))
+                    .Select(static one => one.TransactionalId));
+            }
+        }
+
+        answer.TransactionStates.RemoveAll(one => hidden.Contains(one.TransactionalId));
+        return true;
     }
 
     private static async Task<List<ListTransactionsResponse>> ListInAsync(

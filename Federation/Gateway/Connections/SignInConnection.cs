@@ -62,6 +62,8 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
     private SignInContext Context => services.SignInContext() with { Tenant = _tenant };
 
+    private string? WhyNotServed => _tenant is null ? null : options.Implies.WhyNotServed(_tenant, services.Directory);
+
     private int MaxTokenBytes => _mechanism == SaslMechanisms.OAuthBearer ? TenantLimits.MaxBearerTokenBytes : TenantLimits.MaxSaslTokenBytes;
 
     /// <inheritdoc />
@@ -329,6 +331,12 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
     private ValueTask<SaslStep> TakeAsync(ReadOnlySpan<byte> token, CancellationToken closed)
     {
+        // The password of a deleted tenant's client must not reach the imported cluster of the next one.
+        if (WhyNotServed is { } why)
+        {
+            return new(Follow(SaslStep.Failed(why)));
+        }
+
         if (_tenant is not null && _exchange is not OAuthBearerExchange && token.Length <= MaxTokenBytes)
         {
             var bytes = token.ToArray();
@@ -396,6 +404,11 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     /// <summary>Assigns the connection to the client's tenant. Returns null, or the reason why that is not possible.</summary>
     private string? Enter(ClientIdentity identity)
     {
+        if (WhyNotServed is { } why)
+        {
+            return why;
+        }
+
         if (_identity is { } before && (before.Tenant != identity.Tenant || before.Principal != identity.Principal))
         {
             return "Cannot change principals during re-authentication";

@@ -35,7 +35,7 @@ internal sealed class BridgePart : IRegionPart
             Origins = role.Origins,
             Urls = [role.Listener.Url.AbsoluteUri, (role.Https ?? role.Listener).Url.AbsoluteUri],
             Secret = context.Federation.Secret,
-            IsRevoked = pass => pass.IsRevoked(context.Ledger.Image),
+            IsRevoked = pass => pass.IsRevoked(context.Ledger.Image, context.Federation.HasOperator),
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
             IsMirror = IsMirror,

@@ -72,6 +72,7 @@ internal sealed class GatewayPart : IRegionPart
             Cluster = context.Cluster,
             Clusters = context.Clusters,
             Secret = context.Federation.Secret,
+            HasOperator = context.Federation.HasOperator,
             NodeId = NodeIdOf(context.Slot, role.Number),
             Peers = context.Federation.IsAcrossMachines ? () => PeersOf(context, region, except: role.Number) : null,
             GatewaysOf = other => PeersOf(context, other, except: null),

@@ -13,6 +13,7 @@ internal sealed class UsagePart(RegionContext context, UsageFolder folder, Func<
 {
     private readonly UsageKeeper _keeper = new(new(context.Region, folder, take, context.Federation.Peers.Find, context.Clock, context.Logger("usage"))
     {
+        Ledger = context.Ledger,
         IsActive = () => !context.Federation.IsAcrossMachines || (context.Options.Control is not null && context.IsActive),
 
         // Regions in one process share the folder.

@@ -58,6 +58,9 @@ public sealed record FederationContext
     /// <summary>Who may use the control API; null: everybody who can connect.</summary>
     public Operators? Operators { get; init; }
 
+    /// <summary>Whether <see cref="Operators"/> still allow a pass that was issued to one of them.</summary>
+    internal Func<Core.Tenancy.Authentication.RecordPass, bool>? HasOperator { get; init; }
+
     /// <summary>The identity providers of operators.</summary>
     internal SignOnOptions SignOn { get; init; } = new([]);
 

@@ -11,12 +11,12 @@ internal static class ImpliedTenantsReader
     private const int MaxTenants = 64;
     private const string Hosts = "tenant-hosts";
     private const string Rules = "principal-rules";
-    private const string NoTenant = "is not a tenant's name: 1 to 32 of a-z, 0-9 and '-', beginning with a letter";
+    private const string NoTenant = $"is not a tenant's name: {NumberedTenant.Form}";
 
     public static ImpliedTenants Read(ConfigNode section, ListenerOptions listener)
     {
         var tenant = section.Text("tenant");
-        if (tenant is not null && !TenantId.IsLegal(tenant))
+        if (tenant is not null && NumberedTenant.Parse(tenant) is null)
         {
             section.Mistake("tenant", $"'{tenant}' {NoTenant}");
         }
@@ -39,8 +39,21 @@ internal static class ImpliedTenantsReader
         }
 
         var rules = ReadRules(section, isPossible: tenant is not null && listener.Security == ListenerSecurity.Mtls);
-        return tenant is null && hosts.Count == 0 ? ImpliedTenants.None : new() { Only = tenant, Hosts = hosts, Rules = rules };
+        if (hosts.Keys.CountBy(NameOf).FirstOrDefault(static name => name.Value > 1).Key is { } twice)
+        {
+            section.Mistake(Hosts, $"names {twice} twice; keep the tenant that has this name now");
+        }
+
+        return tenant is null && hosts.Count == 0 ? ImpliedTenants.None : new()
+        {
+            Only = tenant is null ? null : NameOf(tenant),
+            Hosts = hosts.DistinctBy(static one => NameOf(one.Key)).ToDictionary(static one => NameOf(one.Key), static one => one.Value),
+            Numbered = hosts.Keys.Append(tenant ?? "").Where(static text => text != NameOf(text)).DistinctBy(NameOf).ToDictionary(NameOf),
+            Rules = rules,
+        };
     }
+
+    private static string NameOf(string tenant) => NumberedTenant.Parse(tenant)?.Name ?? tenant;
 
     private static Dictionary<string, IReadOnlyList<string>> ReadHosts(ConfigNode section, ListenerOptions listener)
     {
@@ -54,7 +67,7 @@ internal static class ImpliedTenantsReader
             }
 
             hosts[tenant] = names;
-            if (!TenantId.IsLegal(tenant) || names.Count == 0)
+            if (NumberedTenant.Parse(tenant) is null || names.Count == 0)
             {
                 section.Mistake(tenant, names.Count == 0 ? "has no host name" : NoTenant);
             }

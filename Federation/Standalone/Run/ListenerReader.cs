@@ -122,7 +122,7 @@ internal sealed class ListenerReader
             (node, listener) => secure(node, listener) with { ProxyNetworks = [.. ProxyReader.ReadNetworks(node)] };
     }
 
-    /// <summary>Adds a mistake for each listener that would give other machines access to all tenants, unless its settings say so.</summary>
+    /// <summary>Adds a mistake for each listener that would give other machines access to all tenants by default.</summary>
     /// <param name="used">The names of the listeners that this process opens.</param>
     public void CheckProtected(IEnumerable<string> used)
     {

@@ -38,8 +38,9 @@ public sealed class MetricsAccessTests : IAsyncDisposable
         await _region.StartAsync(settings: "metrics-security: operators");
         _region.SetOperators("prometheus viewer p", "alice admin a acme");
         var statuses = await Task.WhenAll(
-            StatusAsync(null, "/metrics"), StatusAsync(null, "/"), StatusAsync("Bearer wrong", "/metrics"), StatusAsync("Bearer a", "/metrics"),
-            StatusAsync("bearer p", "/metrics"), StatusAsync(null, "/health/live"), StatusAsync(null, "/health/ready"));
+            StatusAsync(null, "/metrics"), StatusAsync(null, "/"), StatusAsync("Bearer wrong", "/metrics"),
+            StatusAsync("Bearer a", "/metrics"), StatusAsync("bearer p", "/metrics"),
+            StatusAsync(null, "/health/live"), StatusAsync(null, "/health/ready"));
         Assert.Equal([401, 401, 401, 401, 200, 200, 200], statuses);
 
         async Task<int> StatusAsync(string? authorization, string path) =>

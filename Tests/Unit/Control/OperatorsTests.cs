@@ -89,7 +89,8 @@ public sealed class OperatorsTests : IDisposable, ILoggerProvider, ILogger
         var fingerprint = Operators.HashOf("the bytes of a certificate");
         var file = Path.Combine(_folder, "operators");
         File.WriteAllText(file, $"vera viewer {fingerprint}\n");
-        Assert.Equal(new Operator("vera", OperatorRole.Viewer), new Operators(file, null).FindCertificate(fingerprint));
+        Assert.Equal(
+            new Operator("vera", OperatorRole.Viewer) { Hash = fingerprint }, new Operators(file, null).FindCertificate(fingerprint));
 
         byte[] secret = [1, 2, 3];
         var header = CertificatePass.HeaderOf(secret, fingerprint);

@@ -174,7 +174,8 @@ public sealed class UsageTests : IDisposable
         PeerOf = region => Array.Find(others, other => other.Region == region),
         Usage = own,
         Clock = Clock.System,
-    }).ReportAsync(First, new Audience(["acme"]), isTotal, byRegion, CancellationToken.None);
+    }).ReportAsync(
+        Federation.Core.Tenancy.Accounts.TenantDirectory.Initial, First, new Audience(["acme"]), isTotal, byRegion, CancellationToken.None);
 
     private UsageFolder Open(string name = "own") => new(Path.Combine(_path, name));
 }

@@ -245,7 +245,8 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         Region + "tls: {certificate: {folder}/old/certificate.pem, key: {folder}/old/key.pem, authority: {folder}/authority.pem}",
         "region.yaml:2: tls.certificate is {folder}/old/certificate.pem, which expired on {expired}; renew it")]
     [InlineData(
-        Outside + Admins + "tls: {certificate: {folder}/us/certificate.pem, key: {folder}/us/key.pem, authority: {folder}/authority.pem}",
+        Outside + Admins + "tls: {certificate: {folder}/us/certificate.pem, key: {folder}/us/key.pem, authority: {folder}/authority.pem}"
+        + "\nFED_QUOTA_LISTENERS_QUOTA_BIND=127.0.0.1",
         "region.yaml:6: tls.certificate is {folder}/us/certificate.pem, which is not valid for eu.example, so other machines refuse this one; "
         + "add the name with `fed cert --also eu.example`")]
     [InlineData(

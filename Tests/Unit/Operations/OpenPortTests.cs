@@ -53,7 +53,8 @@ public sealed class OpenPortTests : IDisposable
     [InlineData(", proxy-networks: [10.0.0.0/24]", true)]
     [InlineData(", proxy-networks: [0.0.0.0/0, '::/0']", true)]
     public void The_PROXY_protocol_needs_the_networks_that_may_send_it(string networks, bool starts) =>
-        Assert.Equal(starts, Read($"region: eu\ngateway: {{listeners: {{clients: {{proxy-protocol: true{networks}}}}}}}").Options is not null);
+        Assert.Equal(
+            starts, Read($"region: eu\ngateway: {{listeners: {{clients: {{proxy-protocol: true{networks}}}}}}}").Options is not null);
 
     private static (FederationOptions? Options, IReadOnlyList<ConfigMistake> Mistakes) Read(string text) =>
         RegionFile.Read(ConfigFile.Parse("region.yaml", text, new Hashtable { ["FED_CONTROL_ADMIN_TOKEN"] = "dummy" }));

@@ -90,6 +90,35 @@ public sealed class SignOnLedgerTests
         Assert.Equal(["demo"], Assert.Single(_ledger.Image.SignInRules.Values).Tenants);
     }
 
+    [Fact]
+    public void A_rule_names_a_later_tenant_with_its_number()
+    {
+        _ledger.Execute(new FederationCommand.CreateTenant("acme", [], null));
+        _ledger.Execute(new FederationCommand.DeleteTenant("acme"));
+        _ledger.Image.Regions.Keys.ToList()
+            .ForEach(region => _ledger.Execute(new FederationCommand.NoteTenantRemoved("acme", region, 0, 0)));
+        Assert.Null(_ledger.Execute(new FederationCommand.CreateTenant("acme", [], null)).Message);
+        Assert.Contains("write acme@2", Set(Team with { Tenants = ["acme"] }).Message, StringComparison.Ordinal);
+
+        Assert.Null(Set(Team with { Tenants = ["acme@1", "demo"] }).Message);
+        Assert.Equal(["demo"], Tenants());
+        Set(Team with { Tenants = ["acme@2", "demo"] });
+        Assert.Equal(["acme", "demo"], Tenants());
+
+        string[] Tenants() => new GrantedRoles(_ledger.Image, new("company", "issuer", "a", "a", ["groups=team"])).Tenants;
+    }
+
+    [Fact]
+    public void A_pipelines_pass_ends_with_its_rule()
+    {
+        Set(Team);
+        var pass = new RecordPass("demo", 0, "operator:ci:a", MayWrite: true, 1000) { Rule = Team.Fingerprint() };
+        pass = RecordPass.Read(new byte[32], pass.ToHeader(new byte[32]), 0)!;
+        Assert.False(pass.IsRevoked(_ledger.Image, hasOperator: null));
+        Set(Team with { Claims = ["sub=another"] });
+        Assert.True(pass.IsRevoked(_ledger.Image, hasOperator: null));
+    }
+
     private FederationReply Set(params SignInRule[] rules) => _ledger.Execute(new FederationCommand.ChangeSignInRules(rules, []));
 
     private void Begin(string id, string person, long expiresMs = long.MaxValue) => _ledger.Execute(new FederationCommand.BeginSignIn(

@@ -1,7 +1,14 @@
+using System.Text;
+using Federation.Control.Http;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Acls;
 using Federation.Core.Tenancy.Authentication;
 using Federation.Core.Tenancy.Authentication.Tokens;
+using Federation.Standalone;
+using Hosting;
+using SchemaRegistry.Service.Tenants;
+using Tests.Unit.Gateway;
 using static Federation.Core.Homes.FederationCommand;
 
 namespace Tests.Unit.Tenancy;
@@ -70,6 +77,7 @@ public sealed class NameReuseTests
         Sweep("eu", "us");
         _ledger.Do(Create, CreatedMs);
         _ledger.Do(new CreateCredential("acme", "alice", "alice", Accounts.Secrets("secret")));
+        _ledger.Do(new CreateCredential("acme", "service", "service", Accounts.Secrets("secret")));
 
         Assert.True(byToken.IsRevoked(Context));
         Assert.True(byCertificate.IsRevoked(Context));
@@ -78,6 +86,31 @@ public sealed class NameReuseTests
         Assert.False(SignIn(CreatedMs - 500).Identity!.IsRevoked(Context));
         Assert.False(Context.AdmitCertificate("acme.alice", CreatedMs - 500, long.MaxValue).Identity!.IsRevoked(Context));
         Assert.NotEqual(secret, Acme.SecretOf(Context.Secret).ToArray());
+    }
+
+    /// <summary>An identity provider knows only the name, and may go on issuing tokens to the old tenant's applications.</summary>
+    [Fact]
+    public void A_new_token_needs_a_principal_that_the_new_tenant_has_named()
+    {
+        Replace();
+        Assert.Null(SignIn(CreatedMs).Identity);
+        var acl = new Acl(AclResource.Topic, "orders", AclPattern.Literal, "User:service", "*", AclOperation.Read, AclPermission.Allow);
+        _ledger.Apply(new FederationRecord.AclsChanged("acme", [acl with { Principal = "User:*" }], []));
+        Assert.Null(SignIn(CreatedMs).Identity);
+        _ledger.Apply(new FederationRecord.AclsChanged("acme", [acl], []));
+        Assert.NotNull(SignIn(CreatedMs).Identity);
+    }
+
+    [Fact]
+    public void The_users_in_the_registrys_file_are_those_of_the_old_tenant()
+    {
+        var file = FileTenantDirectory.Parse(Encoding.UTF8.GetBytes(
+            $$"""{"tenants":[{"name":"acme","tokens":[{"sha256":"{{Operators.HashOf("old")}}","permissions":[]}]}]}"""));
+        int Status() => new RegistryTenants(file, new LedgerView(_ledger), new byte[32], Clock.System)
+            .Find(new("localhost", "acme", "Bearer old")).Status;
+        Assert.Equal(200, Status());
+        Replace();
+        Assert.Equal(401, Status());
     }
 
     [Fact]
@@ -92,6 +125,13 @@ public sealed class NameReuseTests
     }
 
     private SaslStep SignIn(long issuedMs) => new OAuthBearerExchange(Context).Finish(new TokenVerdict.Valid(["acme"], "service", long.MaxValue) { IssuedMs = issuedMs });
+
+    private void Replace()
+    {
+        _ledger.Do(new DeleteTenant("acme"));
+        Sweep("eu", "us");
+        _ledger.Do(Create, CreatedMs);
+    }
 
     private void Sweep(params string[] regions) => Array.ForEach(regions, region => _ledger.Do(new NoteTenantRemoved("acme", region, 0, 0)));
 

@@ -2,6 +2,7 @@ using Federation.Control.Access;
 using Federation.Control.Grants;
 using Federation.Control.Groups;
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 using static Federation.Control.Tenants.Wishes.TenantDraft;
 
@@ -79,7 +80,9 @@ internal sealed class GrantPlan(ControlNode control, TenantPlanner planner)
 
     private async Task PlanGrantsAsync(int index, string owner, Dictionary<string, string[]> grants, CancellationToken cancel)
     {
-        var wanted = grants.SelectMany(static topic => (topic.Value ?? []).Select(reader => (topic.Key, reader ?? ""))).ToList();
+        var written = grants.SelectMany(static topic => (topic.Value ?? []).Select(reader => (Topic: topic.Key, Reader: reader ?? "")))
+            .ToLookup(static one => (one.Topic, NumberedTenant.Parse(one.Reader)?.Name ?? one.Reader), static one => one.Reader);
+        var wanted = written.Select(static grant => grant.Key).ToList();
         var present = GrantResources.OwnedBy(_image, owner).Select(static grant => (grant.Topic, grant.Reader)).ToList();
         foreach (var (topic, reader) in present.Except(wanted))
         {
@@ -91,6 +94,14 @@ internal sealed class GrantPlan(ControlNode control, TenantPlanner planner)
 
         foreach (var (topic, reader) in wanted.Except(present))
         {
+            // The owner's file outlives a reader, and would offer the topic to the next tenant with that name.
+            if (_image.Tenants.Find(reader) is not null && written[(topic, reader)].All(text => _image.Tenants.NameOf(text) is null))
+            {
+                var advice = $"remove it, or write {_image.Tenants.Latest(reader)} for the tenant that has this name now";
+                planner.Problems.Add(new(index, $"grants/{topic}/{reader}", $"another tenant has had the name {reader}: {advice}"));
+                continue;
+            }
+
             var change = new ApplyChange(owner, Add, $"grant of topic {topic}", null, reader);
             await TryAsync(
                 index, $"grants/{topic}/{reader}", new("grant", change, () => _admin.GrantAsync(owner, topic, reader, null, cancel)),

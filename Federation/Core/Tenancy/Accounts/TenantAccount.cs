@@ -47,6 +47,12 @@ public sealed record TenantAccount(TenantId Id)
     /// <summary>If a deleted tenant had this name: when this one was created, in milliseconds since the Unix epoch. Else 0.</summary>
     public long CreatedMs { get; init; }
 
+    /// <summary>
+    /// Whether listeners and usage know this tenant only as a <see cref="NumberedTenant"/>, because a deleted one had its name. False if
+    /// release d0d43aa has created it: its applications have to keep running.
+    /// </summary>
+    public bool IsNumbered { get; init; }
+
     /// <summary>The regions that were removed when this tenant was created. If they join again, they first have to remove what earlier tenants with this name have left.</summary>
     public ImmutableArray<string> Unswept { get; init; } = [];
 

@@ -37,4 +37,19 @@ public sealed record TenantDirectory
 
     /// <summary>The directory with one tenant added or replaced.</summary>
     internal TenantDirectory With(TenantAccount account) => new() { Tenants = Tenants.SetItem(account.Id.Name, account), Steps = Steps.With(account.Id.Name, Tenants.Count) };
+
+    /// <summary>The tenant that has or last had a name. For a name that none has had, the first one that will.</summary>
+    public NumberedTenant Latest(string name) => new(name, (Find(name)?.Incarnation ?? 0) + 1);
+
+    /// <summary>The name in `acme` or `acme@2`; null if that is not the tenant that has the name now.</summary>
+    public string? NameOf(string written)
+    {
+        if (NumberedTenant.Parse(written) is not { } tenant)
+        {
+            return null;
+        }
+
+        var isMeant = written == tenant.Name ? Find(written) is not { IsNumbered: true } : tenant == Latest(tenant.Name);
+        return isMeant ? tenant.Name : null;
+    }
 }

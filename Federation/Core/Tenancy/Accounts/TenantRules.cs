@@ -76,6 +76,7 @@ public static class TenantRules
                 Plan = created.Plan,
                 Incarnation = account is { State: TenantState.Deleted } ? account.Incarnation + 1 : 0,
                 CreatedMs = created.CreatedMs,
+                IsNumbered = created.IsNumbered,
                 Unswept = account is { State: TenantState.Deleted } ? [.. image.RemovedRegions.Keys] : [],
             },
             FederationRecord.TenantChanged changed => account is null ? null : account with { Regions = [.. changed.Regions], Plan = changed.Plan },
@@ -139,7 +140,7 @@ public static class TenantRules
     };
 
     private static TenantAccount AsDeleted(TenantAccount account, IReadOnlyList<string> keptIn) => keptIn.Aggregate(
-        new TenantAccount(account.Id) { State = TenantState.Deleted, Incarnation = account.Incarnation },
+        new TenantAccount(account.Id) { State = TenantState.Deleted, Incarnation = account.Incarnation, IsNumbered = account.IsNumbered },
         static (deleted, region) => deleted with { Removed = deleted.Removed.SetItem(region, new RemovedRemains(0, 0)) });
 
     private static TenantAccount With(TenantAccount account, Credential credential) =>
@@ -162,7 +163,10 @@ public static class TenantRules
             null or { State: TenantState.Deleted } when image.Tenants.IsFull() => Refuse(
                 FederationError.Invalid, $"a federation has at most {TenantLimits.MaxTenants} tenants: delete one first"),
             { State: TenantState.Deleted } deleted => WhyNotFree(image, deleted) is { } taken ? Refuse(FederationError.Conflict, taken)
-                : Accept(new FederationRecord.TenantCreated(create.Tenant, [.. create.Regions.Distinct()], create.Plan) { CreatedMs = Math.Max(1, now.WallMs) }),
+                : Accept(new FederationRecord.TenantCreated(create.Tenant, [.. create.Regions.Distinct()], create.Plan)
+                {
+                    CreatedMs = Math.Max(1, now.WallMs), IsNumbered = true,
+                }),
             not null => Refuse(
                 FederationError.Conflict,
                 $"tenant {create.Tenant} exists: `fed tenant show {create.Tenant}` lists its credentials, `fed credential rotate NAME --tenant {create.Tenant}` gives one a new password"),

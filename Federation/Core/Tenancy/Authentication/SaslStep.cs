@@ -16,7 +16,7 @@ public sealed record ClientIdentity(TenantId Tenant, string Principal, string? C
     /// <summary>The tenant's <see cref="Accounts.TenantAccount.Incarnation"/> when the client signed in.</summary>
     public int Incarnation { get; init; }
 
-    /// <summary>The operator's pass, if it ends with a sign-in.</summary>
+    /// <summary>The operator's pass, if the client has one.</summary>
     internal RecordPass? RevocablePass { get; init; }
 
     /// <summary>Whether the client may send no more requests: its session has expired, or <see cref="IsRevoked"/>.</summary>
@@ -32,7 +32,7 @@ public sealed record ClientIdentity(TenantId Tenant, string Principal, string? C
 
         if (RevocablePass is { } pass)
         {
-            return pass.IsRevoked(context.Image);
+            return pass.IsRevoked(context.Image, context.HasOperator);
         }
 
         return Credential is not null

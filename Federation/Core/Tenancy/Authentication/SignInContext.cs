@@ -29,6 +29,9 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     /// <summary>The ledger, for the sign-ins to which passes belong.</summary>
     internal Homes.FederationImage Image { get; init; } = Homes.FederationImage.Empty;
 
+    /// <summary>See <see cref="RecordPass.IsRevoked"/>.</summary>
+    internal Func<RecordPass, bool>? HasOperator { get; init; }
+
     /// <summary>The error message for an unknown user and for a wrong password alike.</summary>
     public const string WrongCredentials = "Authentication failed: invalid user name or password";
 
@@ -36,7 +39,8 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     public const string WrongPass = "the pass has expired, or it is not one of this federation; POST /v1/tenants/TENANT/passes returns a new one";
 
     /// <summary>The error message for a <see cref="RecordPass"/> that was valid.</summary>
-    public const string RevokedPass = "the sign-in of this pass was ended, or has lost its role for the tenant";
+    public const string RevokedPass = "the sign-in of this pass was ended, or its operator has lost the role for the tenant, "
+        + "or is missing in `control.operators` of this process";
 
     /// <summary>The user's SCRAM keys, and the previous ones while they are still valid after a rotation. For an unknown user, generated keys.</summary>
     internal (ScramKeys Keys, ScramKeys? Previous) ScramKeysOf(Credential? credential, string userName, HashAlgorithmName hash)
@@ -94,14 +98,14 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
             return SaslStep.Failed(WrongPass);
         }
 
-        if ((pass.IsRevoked(Image) ? RevokedPass : account.WhyRefused(Region)) is { } refusal)
+        if ((pass.IsRevoked(Image, HasOperator) ? RevokedPass : account.WhyRefused(Region)) is { } refusal)
         {
             return SaslStep.Failed(refusal);
         }
 
         return SaslStep.Done(new(account.Id, pass.Principal, Credential: null, ClientIdentity.NoPassword, pass.ExpiresMs)
         {
-            Incarnation = pass.Incarnation, RevocablePass = pass.SignIn is null ? null : pass,
+            Incarnation = pass.Incarnation, RevocablePass = pass,
         });
     }
 

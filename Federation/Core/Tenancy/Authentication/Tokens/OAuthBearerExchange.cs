@@ -1,4 +1,5 @@
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Acls;
 
 namespace Federation.Core.Tenancy.Authentication.Tokens;
 
@@ -59,11 +60,22 @@ public sealed class OAuthBearerExchange(SignInContext context, TokenRules? rules
                 : $"the token names the tenants {string.Join(", ", accounts.Select(static account => account.Id))}: choose one with the SASL extension 'tenant'");
         }
 
+        // The provider knows only the tenant's name, and may go on issuing tokens to the applications of the deleted one.
+        if (chosen.IsNumbered && !Knows(chosen, token.Principal))
+        {
+            return Refuse($"an earlier tenant had the name {chosen.Id}, so a token needs a principal that an ACL of the new one allows, "
+                + $"or that has a credential: add one for User:{token.Principal}");
+        }
+
         return _authorization.Length > 0 && _authorization != token.Principal ? Refuse($"the authorization id '{_authorization}' is not the token's principal '{token.Principal}'")
             : chosen.WhyRefused(context.Region) is { } why ? Refuse(why)
             : chosen.WhyOutdated(token.IssuedMs) is { } outdated ? Refuse($"the token is too old, or has no claim 'iat': {outdated}")
             : SaslStep.Done(new ClientIdentity(chosen.Id, token.Principal, Credential: null, ClientIdentity.NoPassword, token.ExpiresAtMs) { Incarnation = chosen.Incarnation });
     }
+
+    private static bool Knows(TenantAccount account, string principal) =>
+        account.Credentials.Values.Any(credential => credential.Principal == principal)
+        || account.Acls.All.Any(acl => acl.Permission == AclPermission.Allow && acl.Principal == Acl.UserPrefix + principal);
 
     private SaslStep Refuse(string reason)
     {

@@ -19,6 +19,9 @@ public sealed record TlsServerOptions
     /// <summary>A PEM file with the CA certificates that must have signed the clients' certificates, roots or intermediate ones; null: clients are not asked for a certificate.</summary>
     public string? ClientCa { get; init; }
 
+    /// <summary>CA certificates as PEM text. Clients also get the one that has signed the server's; null: they get no root.</summary>
+    public string? SentAuthorities { get; init; }
+
     /// <summary>Whether a client without a certificate is refused.</summary>
     public bool RequiresClientCertificate { get; init; }
 
@@ -41,7 +44,7 @@ public sealed partial class TlsServer
     {
         _certificates = [.. options.Certificates.Select(files => new WatchedFiles<Entry>(
             [files.Certificate, files.Key],
-            () => new Entry(files),
+            () => new Entry(files, options.SentAuthorities),
             renewed => LogReloaded(options.Logger, renewed.Certificate.Subject, renewed.Certificate.NotAfter),
             problem => LogUnusable(options.Logger, problem)))];
         _requiresClientCertificate = options.RequiresClientCertificate;
@@ -101,9 +104,11 @@ public sealed partial class TlsServer
     private sealed class Entry
     {
         /// <summary>Throws <see cref="InvalidDataException"/> with the unusable file and the reason.</summary>
-        public Entry(TlsCertificateFiles files)
+        public Entry(TlsCertificateFiles files, string? authorities)
         {
-            Context = PemFiles.ReadCertificate(files);
+            var own = PemFiles.ReadCertificate(files);
+            Context = authorities is null ? own
+                : PemFiles.Read(files.Certificate, _ => SentAuthority.AddTo(own, PemFiles.ParseAuthority(authorities)));
             Certificate = Context.TargetCertificate;
             Names = PemFiles.Read(files.Certificate, _ => Certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
                 .SelectMany(static names => names.EnumerateDnsNames()).ToHashSet(StringComparer.OrdinalIgnoreCase));

@@ -96,6 +96,7 @@ public sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint A
         {
             Certificates = [certificate.Files, .. certificate.Others],
             ClientCa = certificate.ClientAuthority,
+            SentAuthorities = Name == "https" ? certificate.Ca : null,
             RequiresClientCertificate = Security == ListenerSecurity.Mtls,
             Logger = logger,
         });

@@ -1,8 +1,10 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Federation.Cli.Machines;
 using Federation.Control.Peers;
 using Federation.Core.Tenancy.Authentication;
+using Federation.Standalone.Regions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Transport;
 using Tests.Unit.Transport;
@@ -26,6 +28,31 @@ public sealed class HttpsTests : IDisposable
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = new TlsClient(own: null, files.Certificate).CreateOptions("localhost"), UseProxy = false });
         Assert.Equal("control", await http.GetStringAsync(new Uri($"https://localhost:{bind.Port}/v1/topics")));
         Assert.Equal((200, "control"), await world.SendAsync("GET", "/v1/topics"));
+    }
+
+    /// <summary>Confluent's .NET registry client compares its `SslCaLocation` with the second certificate of the chain.</summary>
+    [Fact]
+    public async Task Clients_get_the_authority_that_has_signed_the_certificate()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems choose the chain themselves");
+        using var former = DevelopmentAuthority.OpenOrCreate(Path.Combine(_folder, "former"));
+        using var authority = DevelopmentAuthority.OpenOrCreate(_folder);
+        var own = Path.Combine(_folder, "own");
+        authority.Issue(own, "localhost", TimeSpan.FromDays(1));
+        var (other, signer) = (File.ReadAllText($"{_folder}/former/authority.pem"), File.ReadAllText($"{own}/authority.pem"));
+        var listener = ListenerOptions.Loopback("https", Ports.Free()) with
+        {
+            Security = ListenerSecurity.Tls, Certificate = new(new($"{own}/certificate.pem", $"{own}/key.pem"), other + signer),
+        };
+        await using var world = await DoorWorld.OpenAsync(
+            options => options with { Https = (listener.Bind, listener.Secure(NullLogger.Instance)!) });
+
+        using var expected = X509Certificate2.CreateFromPem(signer);
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.RemoteCertificateValidationCallback =
+            (_, _, chain, _) => chain?.ChainElements is [_, var second] && second.Certificate.Thumbprint == expected.Thumbprint;
+        using var http = new HttpClient(handler);
+        Assert.Equal("control", await http.GetStringAsync(new Uri($"https://localhost:{listener.Bind.Port}/v1/topics")));
     }
 
     [Fact]

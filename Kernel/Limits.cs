@@ -1,7 +1,7 @@
 namespace Kernel;
 
 /// <summary>Every bound of the system, named, with its reason. A parser that allocates or loops by a number from outside takes its bound from here.</summary>
-public static partial class Limits
+public static class Limits
 {
     /// <summary>Largest request frame, without its length field. Apache Kafka's socket.request.max.bytes, so that clients see the same limit.</summary>
     public const int MaxFrameBytes = 104_857_600;

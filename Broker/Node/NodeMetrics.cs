@@ -91,13 +91,6 @@ public sealed class NodeMetrics
         => Enumerable.Range(0, PrivateSlot + 1).Where(slot => Volatile.Read(ref _requests[slot]) > 0)
             .Select(slot => (slot, slot == PrivateSlot ? "Private" : ((ApiKey)slot).ToString()));
 
-    /// <summary>Writes one number. The broker itself uses <see cref="MetricWriter"/>. This method remains for programs that use the library.</summary>
-    public static void Write(TextWriter writer, string labels, string name, string type, long value)
-    {
-        writer.Write($"# TYPE {name} {type}\n");
-        new MetricWriter(writer, labels).Sample(name, value);
-    }
-
     private static double Seconds(long ticks) => Math.Round((double)ticks / Stopwatch.Frequency, 6);
 
     private static int SlotOf(ApiKey key) => (short)key is >= 0 and < PrivateSlot ? (int)key : PrivateSlot;

@@ -73,15 +73,6 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
         }
     }
 
-    /// <summary>The reply that <see cref="ExecuteAsync"/> would return now on this node. Changes nothing.</summary>
-    public TReply WouldDecide(TCommand command)
-    {
-        lock (_gate)
-        {
-            return _ledger.Decide(command, _clock.Now).Reply;
-        }
-    }
-
     private LedgerOutcome<TReply>? WhyNoCommand()
     {
         if (_failure is not null)

@@ -4,7 +4,7 @@ using Protocol.Wire.Records;
 namespace Broker.Core.Configs;
 
 /// <summary>The settings of topics, as in Apache Kafka 4.3, with the broker settings that give their defaults.</summary>
-public static partial class TopicConfigs
+public static class TopicConfigs
 {
     private const long MinuteMs = 60_000;
     private const long HourMs = 3_600_000;

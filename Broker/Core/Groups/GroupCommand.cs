@@ -4,7 +4,7 @@ using Protocol.Wire;
 namespace Broker.Core.Groups;
 
 /// <summary>What can be asked of the group ledger. A closed hierarchy. Membership is checked before, by the <see cref="GroupMachine"/>.</summary>
-public abstract partial record GroupCommand
+public abstract record GroupCommand
 {
     private GroupCommand()
     {
@@ -16,7 +16,7 @@ public abstract partial record GroupCommand
     /// <summary>Stores positions. One error each, in order: NONE, OFFSET_METADATA_TOO_LARGE, or INVALID_COMMIT_OFFSET_SIZE if the transaction has too many.</summary>
     /// <param name="RetentionMs">How long the positions live, as requests before version 5 could say; -1: by the group's rules.</param>
     /// <param name="Producer">The producer in whose transaction they are committed, if any.</param>
-    public sealed partial record CommitOffsets(
+    public sealed record CommitOffsets(
         string GroupId, IReadOnlyList<OffsetToCommit> Offsets, long RetentionMs, TransactionalProducer? Producer = null) : GroupCommand
     {
         /// <inheritdoc cref="Group.RefusedMs"/>

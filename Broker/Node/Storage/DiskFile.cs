@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Hosting.Durability;
 using Microsoft.Win32.SafeHandles;
 using Protocol.Transport;
@@ -39,9 +38,8 @@ internal sealed class DiskFile(string path, SafeFileHandle handle, StorageMetric
 
     public void Sync()
     {
-        var started = Stopwatch.GetTimestamp();
         Disk.SyncData(handle, path);
-        metrics.CountSync(Stopwatch.GetElapsedTime(started));
+        metrics.CountSync();
     }
 
     public void SetLength(long lengthBytes) => RandomAccess.SetLength(handle, lengthBytes);

@@ -36,16 +36,8 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
     {
     }
 
-    /// <summary>The cluster's findings, and the names of its topics. If no broker answers or there is no controller, that is the finding, and the names are null.</summary>
+    /// <summary>The cluster's findings, and the ids of its topics. If no broker answers or there is no controller, the ids are null.</summary>
     /// <param name="isMirror">See <see cref="ClusterChecks.Of"/>.</param>
-    [Obsolete("The findings of a region include those of its clusters.")]
-    public async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(CancellationToken cancel, Func<string, bool>? isMirror = null)
-    {
-        var (findings, topics) = await ExamineWithIdsAsync(isMirror, cancel).ConfigureAwait(false);
-        return (findings, topics?.Keys.ToHashSet());
-    }
-
-    /// <summary>The same, with the id of each topic.</summary>
     internal async Task<(IReadOnlyList<Finding> Findings, Dictionary<string, Guid>? Topics)> ExamineWithIdsAsync(
         Func<string, bool>? isMirror, CancellationToken cancel)
     {

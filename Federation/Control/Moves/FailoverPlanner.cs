@@ -22,7 +22,7 @@ namespace Federation.Control.Moves;
 /// Forecasts what a failover of a region would do now: which records would be missing, which groups would read records again, and which clients would have to be
 /// restarted. Changes nothing.
 /// </summary>
-public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves moves, GroupAdmin groups, Func<RegionId, IRegionPeer?> peerOf)
+public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, GroupAdmin groups, Func<RegionId, IRegionPeer?> peerOf)
 {
     /// <summary>Knows the topics that clients have created; null if the regions cannot be asked.</summary>
     internal TopicInventory? Inventory { get; init; }

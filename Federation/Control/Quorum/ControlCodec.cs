@@ -106,7 +106,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
 
         try
         {
-            return ImageReader.TryRead(bytes) ?? JsonSerializer.Deserialize<FederationImage>(bytes, LedgerJson.Options)
+            return JsonSerializer.Deserialize<FederationImage>(bytes, LedgerJson.Options)
                 ?? throw new InvalidDataException("the control ledger's snapshot is empty");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException or ArgumentException)

@@ -44,18 +44,6 @@ public sealed class AnswerFilter(TenantView view)
         Metadata(answer);
     }
 
-    /// <summary>Shows one replica for each partition. Gateways show the real numbers instead, see <see cref="Routing.VirtualBrokers"/>.</summary>
-    public static void JoinReplicas(MetadataResponse answer)
-    {
-        foreach (var partition in answer.Topics.SelectMany(static topic => topic.Partitions))
-        {
-            KeepOne(partition.ReplicaNodes, static node => node >= 0);
-            KeepOne(partition.IsrNodes, static node => node >= 0);
-            partition.OfflineReplicas.RemoveAll(_ => partition.LeaderId >= 0);
-            KeepOne(partition.OfflineReplicas, static node => node >= 0);
-        }
-    }
-
     /// <summary>Leaves one broker, which is not fenced, and the controller.</summary>
     public void Cluster(DescribeClusterResponse answer)
     {

@@ -8,7 +8,7 @@ using Kernel.Ids;
 namespace Federation.Core.TenantMoves;
 
 /// <summary>The calls of a tenant's move. Except for the first two, each goes to the cluster that <see cref="RegionCall.Cluster"/> names. All names are qualified.</summary>
-public static partial class TenantCall
+public static class TenantCall
 {
     /// <summary>The cluster to which a call of a move goes; null if it is about the ledger, the region or another region.</summary>
     public static string? ClusterOf(RegionCall request) =>

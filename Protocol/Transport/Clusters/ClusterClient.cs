@@ -47,9 +47,6 @@ public sealed class ClusterClient : IAsyncDisposable
     /// <summary>The connection to <see cref="Current"/>. After a failure on it, call <see cref="AskAnother"/>.</summary>
     public ClusterConnection Any => To(Current);
 
-    /// <summary>Another client of the cluster, with its own connections. The caller disposes it.</summary>
-    public ClusterClient OpenAnother() => _connector.Open();
-
     /// <inheritdoc cref="ClusterConnector.AskAnother"/>
     public void AskAnother(DnsEndPoint failed) => _connector.AskAnother(failed);
 

@@ -81,10 +81,6 @@ public sealed record RegistryError(int Code, string Message)
     public static RegistryError IdMismatch(int existing, int given) =>
         new(42207, $"Schema already registered with id {existing} instead of input id {given}");
 
-    /// <summary>The registry itself replaces the schema of an imported version. This error remains for programs that use the library.</summary>
-    public static RegistryError VersionTaken(SubjectName name, int version, int existing, int given) => new(42207,
-        $"Version {version} of subject {name.Subject} in context {name.Context} is taken by the schema with id {existing}; that of input id {given} is another");
-
     public static RegistryError InvalidSubject(string subject) => new(42208, $"The specified subject '{subject}' is not a valid.");
     public static RegistryError TooLarge() => new(42209, "Register operation failed because schema is too large");
     public static RegistryError InvalidRuleSet(string why) => new(42210, why);

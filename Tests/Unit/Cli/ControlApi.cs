@@ -51,7 +51,7 @@ internal sealed class ControlApi : IAsyncDisposable
         var control = new ControlNode(options, api.Ledger);
         api._onboarder = new(new OnboardingOptions
         {
-            Region = new RegionId("eu"), Ledger = api.Ledger, Control = control, Regions = () => regions, Bus = static handle => new ChannelBus(handle), Clock = Clock.System,
+            Region = new RegionId("eu"), Ledger = api.Ledger, Control = control, Regions = () => regions, Bus = static handle => new BackgroundSteps(handle, Clock.System, atOnce: 1), Clock = Clock.System,
             Logger = NullLogger.Instance,
         });
         api._http = await RegionHttp.StartAsync(new RegionHttpOptions

@@ -26,13 +26,6 @@ public sealed class LedgerCodecTests
     }
 
     [Fact]
-    public void A_snapshot_of_this_version_is_read_fast()
-    {
-        var image = (FederationImage)Samples.Of(typeof(FederationImage));
-        Assert.Empty(Samples.Differences(image, ImageReader.TryRead(JsonSerializer.SerializeToUtf8Bytes(image, LedgerJson.Options))));
-    }
-
-    [Fact]
     public void Members_that_a_snapshot_of_an_older_version_lacks_have_their_defaults()
     {
         var json = JsonSerializer.SerializeToNode(Samples.Of(typeof(FederationImage)), LedgerJson.Options)!;

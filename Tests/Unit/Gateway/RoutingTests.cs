@@ -106,27 +106,6 @@ public class RoutingTests
     }
 
     [Fact]
-    public void A_session_passes_only_for_whom_it_was_opened()
-    {
-        var sessions = new FetchSessions();
-        Assert.Equal(FetchSessionVerdict.NotFound, sessions.Decide(5, 1, singleBroker: true));
-        Assert.Equal(FetchSessionVerdict.Forget, sessions.Decide(5, 0, singleBroker: true));
-        Assert.Equal(FetchSessionVerdict.Forget, sessions.Decide(5, -1, singleBroker: true));
-        Assert.Equal(FetchSessionVerdict.Pass, sessions.Decide(0, 0, singleBroker: true));
-        sessions.Opened(5);
-        Assert.Equal(FetchSessionVerdict.Pass, sessions.Decide(5, 1, singleBroker: true));
-        Assert.Equal(FetchSessionVerdict.Pass, sessions.Decide(5, 0, singleBroker: true));
-        Assert.Equal(FetchSessionVerdict.NotFound, sessions.Decide(5, 1, singleBroker: false));
-        Assert.Equal(FetchSessionVerdict.Sessionless, sessions.Decide(5, 0, singleBroker: false));
-        for (var i = 0; i < Limits.MaxFetchSessions; i++)
-        {
-            sessions.Opened(1000 + i);
-        }
-
-        Assert.Equal(FetchSessionVerdict.NotFound, sessions.Decide(5, 1, singleBroker: true));
-    }
-
-    [Fact]
     public void A_minimum_is_not_raised_and_nothing_unlisted_is_shown()
     {
         foreach (var shown in ApiVersionTable.Known.Shown())

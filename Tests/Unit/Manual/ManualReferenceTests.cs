@@ -79,7 +79,7 @@ public sealed partial class ManualReferenceTests : IDisposable
             from declaration in SyntaxFactory.ParseCompilationUnit(source).DescendantNodes().OfType<FieldDeclarationSyntax>()
             from variable in declaration.Declaration.Variables
             let field = typeof(Limits).GetField(variable.Identifier.Text)
-            where field is not null && !field.IsDefined(typeof(ObsoleteAttribute), inherit: false)
+            where field is not null
             select new[] { $"`{field.Name}`", ValueOf(field.Name, field.GetValue(null)), SummaryOf(declaration) };
         Check("limits", ["limit", "value", "meaning"], rows);
     }

@@ -28,7 +28,7 @@ public sealed class TenantWishesTests
         var control = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = region => new FakeRegion(region.Name), Clock = clock, Patience = TimeSpan.FromHours(1) }, ledger);
         await using var onboarder = new TenantOnboarder(new OnboardingOptions
         {
-            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new ChannelBus(handle), Clock = clock, Logger = NullLogger.Instance,
+            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new BackgroundSteps(handle, Clock.System, atOnce: 1), Clock = clock, Logger = NullLogger.Instance,
         });
         var wish = new TenantWish { Name = "acme", Topics = [new() { Name = "orders" }, new() { Name = "returns" }], Credentials = ["app"] };
         var result = await new TenantWishes("eu", ledger, control, onboarder, clock).ApplyAsync(new ApplyBody { Tenants = [wish] }, default).WaitAsync(TimeSpan.FromSeconds(30));
@@ -46,7 +46,7 @@ public sealed class TenantWishesTests
         var control = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = region => new FakeRegion(region.Name), Clock = Clock.System }, ledger);
         await using var onboarder = new TenantOnboarder(new OnboardingOptions
         {
-            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new ChannelBus(handle), Clock = Clock.System, Logger = NullLogger.Instance,
+            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new BackgroundSteps(handle, Clock.System, atOnce: 1), Clock = Clock.System, Logger = NullLogger.Instance,
         });
         var wishes = new TenantWishes("eu", ledger, control, onboarder, Clock.System);
         var result = await wishes.ApplyAsync(new ApplyBody { Tenants = [new() { Name = "acme", Regions = ["eu", "us"] }] }, default);
@@ -66,7 +66,7 @@ public sealed class TenantWishesTests
         var control = new ControlNode(options, ledger);
         await using var onboarder = new TenantOnboarder(new OnboardingOptions
         {
-            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new ChannelBus(handle), Clock = Clock.System, Logger = NullLogger.Instance,
+            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new BackgroundSteps(handle, Clock.System, atOnce: 1), Clock = Clock.System, Logger = NullLogger.Instance,
         });
         var wish = new TenantWish { Name = "acme", Topics = [new() { Name = "orders", Mirrors = ["us"] }] };
         var result = await new TenantWishes("eu", ledger, control, onboarder, Clock.System).ApplyAsync(new ApplyBody { Tenants = [wish] }, default);
@@ -85,7 +85,7 @@ public sealed class TenantWishesTests
         var control = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = region => new FakeRegion(region.Name), Clock = Clock.System }, ledger);
         await using var onboarder = new TenantOnboarder(new OnboardingOptions
         {
-            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new ChannelBus(handle), Clock = Clock.System, Logger = NullLogger.Instance,
+            Region = new RegionId("eu"), Ledger = ledger, Control = control, Regions = () => [], Bus = handle => new BackgroundSteps(handle, Clock.System, atOnce: 1), Clock = Clock.System, Logger = NullLogger.Instance,
         });
         var wishes = new TenantWishes("eu", new BrokenLedger(ledger), control, onboarder, Clock.System);
         var result = await wishes.ApplyAsync(new ApplyBody { Tenants = [new() { Name = "acme", Credentials = ["app"] }, new() { Name = "beta", Plan = "small" }] }, default);

@@ -76,9 +76,9 @@ public sealed class WebTokenTests
     {
         var (rules, issuer) = (new TokenRules(_keys, Issuer: null, "federation"), isRsa ? Rsa : Curve);
         var token = issuer.Token(Expires);
-        Assert.Equal((new WebToken("acme", "service-7", Expires * 1000), null), (WebToken.Check(token, rules, Now * 1000, out var problem), problem));
-        Assert.Equal((null, "the token has expired"), (WebToken.Check(token, rules, (Expires + 30) * 1000, out problem), problem));
-        Assert.Null(WebToken.Check(issuer.Token(Expires, """{"tenant":["acme","globex"]}"""), rules, Now * 1000, out _));
+        var valid = Assert.IsType<TokenVerdict.Valid>(rules.Verify(token, Now * 1000));
+        Assert.Equal(("acme", "service-7", Expires * 1000), (Assert.Single(valid.Tenants), valid.Principal, valid.ExpiresAtMs));
+        Assert.Equal("the token has expired", Assert.IsType<TokenVerdict.Invalid>(rules.Verify(token, (Expires + 30) * 1000)).Reason);
 
         var context = new SignInContext(_ledger.Image.Tenants, new RegionId("eu"), Now * 1000, new byte[32]);
         Assert.Null(SaslMechanisms.Begin(SaslMechanisms.OAuthBearer, context, ""));

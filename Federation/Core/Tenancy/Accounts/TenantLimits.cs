@@ -36,9 +36,6 @@ public static class TenantLimits
     /// <summary>Bytes of a request beside its SASL token.</summary>
     public const int MaxSaslHeaderBytes = 1024;
 
-    /// <summary>Bytes of a request before the client has signed in or chosen OAUTHBEARER: a SASL token with its header.</summary>
-    public const int MaxUnauthenticatedFrameBytes = MaxSaslTokenBytes + MaxSaslHeaderBytes;
-
     /// <summary>Requests that a client may send before it has signed in. The longest exchange takes four.</summary>
     public const int MaxUnauthenticatedRequests = 16;
 

@@ -4,7 +4,7 @@ using System.CommandLine.Parsing;
 namespace Federation.Cli;
 
 /// <summary>
-/// Replaces `@FILE` on a command line by the words in that file, as in version 0.2.0. Names and values may begin with @ too. So the
+/// Replaces `@FILE` on a command line by the words in that file. Names and values may begin with @ too. So the
 /// word stays if an option takes it as its value, if it follows `--`, or if there is no such file.
 /// </summary>
 internal static class ResponseFiles

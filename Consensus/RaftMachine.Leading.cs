@@ -32,13 +32,13 @@ public sealed partial class RaftMachine
             // Everything on this disk is committed, so the last entry counts as one of this epoch. Without a first write, the replica can also start on a full disk.
             _epochStart--;
             AdvanceHighWatermark();
-            RaiseLevel();
         }
         else
         {
             Append(new LogEntry(Epoch, EntryKind.LeaderChange, default));
         }
 
+        RaiseLevel();
         BeginEpoch();
     }
 

@@ -66,16 +66,27 @@ public sealed partial class RaftMachine
         }
     }
 
-    /// <summary>
-    /// Raises the feature level once every voter and every known observer can read it. From then on the ledger may write new kinds of records, and nodes with
-    /// an older version are refused. Observers get some time to connect, if there can be any.
-    /// </summary>
+    /// <summary>From then on the ledger may write new kinds of records, and nodes with an older version are refused.</summary>
     private void RaiseLevel()
+    {
+        // The voters stay the same, so the oldest level need not wait for other changes of the configuration.
+        var level = Math.Max(_settings.OldestLevel, CommonLevel());
+        if (level > Log.Config.Level)
+        {
+            Append(new LogEntry(Epoch, EntryKind.Config, default, Log.Config with { Level = level }));
+        }
+    }
+
+    /// <summary>
+    /// The level that every voter and every known observer can read; 0 if the level has to stay for now. Observers get some time to
+    /// connect, if there can be any.
+    /// </summary>
+    private int CommonLevel()
     {
         var mayHaveUnknownObservers = _leaderSince + (IsWholeQuorum ? _settings.ObserverWait : 2 * _settings.FetchTimeout) > _now.Monotonic;
         if (!_settings.RaisesLevel || WhyNoChange() is not null || mayHaveUnknownObservers)
         {
-            return;
+            return 0;
         }
 
         var level = _settings.Level;
@@ -89,9 +100,6 @@ public sealed partial class RaftMachine
             level = replica.HasFetched ? Math.Min(level, replica.Level) : level;
         }
 
-        if (level > Log.Config.Level)
-        {
-            Append(new LogEntry(Epoch, EntryKind.Config, default, Log.Config with { Level = level }));
-        }
+        return level;
     }
 }

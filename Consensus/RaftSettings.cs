@@ -34,6 +34,9 @@ public sealed record RaftSettings
     /// <summary>The newest feature level that this version can read.</summary>
     public int Level { get; init; } = 1;
 
+    /// <summary>A leader raises a lower level to this one at once, also if the level is held. That refuses replicas that read less.</summary>
+    public int OldestLevel { get; init; } = 1;
+
     /// <summary>The nodes that a replica asks for the leader if its log names no voters.</summary>
     public ImmutableArray<(int Id, string Endpoint)> Contacts { get; init; } = [];
 

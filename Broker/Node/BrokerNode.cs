@@ -400,7 +400,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         if (Cluster is null)
         {
             var clusterId = Options.ClusterId ?? ClusterIds.New();
-            var start = new ClusterCommand.StartBroker(clusterId, Registration(clusterId)) { HoldsFeatures = Options.HoldsFeatureLevel };
+            var start = new ClusterCommand.StartBroker(clusterId, Registration(clusterId));
             await Metadata.ExecuteAsync(start).ConfigureAwait(false);
         }
         else

@@ -69,12 +69,6 @@ public sealed record BrokerOptions
     public Func<ReadOnlyMemory<byte>>? FederationSecret { get; init; }
 
     /// <summary>
-    /// Returns whether GrantLease, NoteCopies and ImportOffsets need a proof of <see cref="FederationSecret"/> too. False while a process of the federation runs a version
-    /// that does not send it. Called for each request.
-    /// </summary>
-    public Func<bool> NeedsApiProofs { get; init; } = static () => true;
-
-    /// <summary>
     /// Returns whether producers must wait for the topic with this id, because the broker's disk may be older than the topic's mirrors. They get a retriable error. Called
     /// for each write.
     /// </summary>

@@ -50,7 +50,7 @@ internal sealed class ControlClient(
     /// <summary>The warnings in all answers so far.</summary>
     public ConcurrentQueue<string> Warnings { get; } = [];
 
-    /// <summary>Returns the resource under the path, or the default value if there is none, or if the region has an older version without this path.</summary>
+    /// <summary>Returns the resource under the path, or the default value if there is none.</summary>
     public async Task<T?> TryGetAsync<T>(ControlCall<T> call, CancellationToken cancel)
     {
         try

@@ -21,7 +21,7 @@ internal static class Differences
         }
         catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)
         {
-            // Older regions lack the route. If something is wrong with the command, the change itself says what.
+            // If something is wrong with the command, the change itself says what.
         }
     }
 }

@@ -25,7 +25,7 @@ internal static class PlannedMoveOptions
         return command;
     }
 
-    /// <summary>Leaves out the options that are not given, because older control nodes refuse members that they do not know.</summary>
+    /// <summary>Leaves out the options that are not given.</summary>
     public static MoveBody With(this MoveBody body, ParseResult parsed) => body with
     {
         AcceptWait = parsed.GetValue(AcceptWait) ? true : null,

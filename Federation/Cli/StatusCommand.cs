@@ -54,15 +54,7 @@ internal static class StatusCommand
                     : $"control: {control.Leader} leads since {control.Since:yyyy-MM-dd HH:mm:ss} UTC, {control.Nodes.Count(static n => n.Role != "observer")} control nodes");
             }
 
-            if (status.Findings is { } findings)
-            {
-                Print(findings);
-            }
-            else
-            {
-                PrintOlder(status);
-            }
-
+            Print(status.Findings ?? []);
             return code;
         });
 
@@ -83,21 +75,6 @@ internal static class StatusCommand
         }
 
         if (findings.Count == 0)
-        {
-            Console.Out.WriteLine("Nothing needs to be done.");
-        }
-    }
-
-    /// <summary>Older versions answer with sentences, and have no advice for most of them.</summary>
-    private static void PrintOlder(StatusResource status)
-    {
-        var reasons = status.Regions.SelectMany(static region => region.Reasons.Select(reason => $"{region.Name}: {reason}")).ToList();
-        reasons.ForEach(Console.Out.WriteLine);
-        if (status.Advice.Count > 0)
-        {
-            Console.Out.WriteLine($"What to do:\n- {string.Join("\n- ", status.Advice)}");
-        }
-        else if (reasons.Count == 0)
         {
             Console.Out.WriteLine("Nothing needs to be done.");
         }

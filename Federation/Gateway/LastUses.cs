@@ -82,7 +82,7 @@ internal sealed class LastUses(GatewayOptions options) : IAsyncDisposable
             }
             catch (Exception e)
             {
-                // The ledger is unreachable, or a control node has an older version. The uses wait for the next attempt.
+                // The ledger is unreachable. The uses wait for the next attempt.
                 options.Logger.LogDebug("the last uses of tenants cannot be noted now: {Problem}", e.Message);
             }
         }

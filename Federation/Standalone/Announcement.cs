@@ -42,25 +42,16 @@ internal sealed partial class Announcement : IAsyncDisposable
     {
         string? logged = null;
         var key = RegionNode.KeyOf(command.Region, command.Node);
-        var (present, former) = (default(RoundTrip), RoundTrip.Longest(_ledger.Image.Nodes.GetValueOrDefault(key)));
+        var former = RoundTrip.Longest(_ledger.Image.Nodes.GetValueOrDefault(key));
         while (true)
         {
-            present = _ledger.AllowsLongerLeases ? _roundTrip : present;
-            var addresses = command.Addresses.Concat(present.Announce(former)).ToDictionary(StringComparer.Ordinal);
+            var addresses = command.Addresses.Concat(_roundTrip.Announce(former)).ToDictionary(StringComparer.Ordinal);
             var problem = await TryAsync(command with { Addresses = addresses }, cancel).ConfigureAwait(false);
             if (problem is null && former.Ms > _roundTrip.Ms)
             {
                 // No lease of the former length begins any more. Wait until the last one has ended.
                 await Task.Delay(former.Scale(HomeLease.Duration), _clock.Provider, cancel).ConfigureAwait(false);
                 former = default;
-            }
-            else if (problem is null && present != _roundTrip)
-            {
-                // A new feature level does not change the image.
-                while (!_ledger.AllowsLongerLeases && _ledger.Image.Nodes.ContainsKey(key))
-                {
-                    await Task.Delay(RetryDelay, _clock.Provider, cancel).ConfigureAwait(false);
-                }
             }
             else if (problem is null)
             {

@@ -259,7 +259,6 @@ public sealed class FederationHost : IAsyncDisposable
         Own(links);
         context.Fence.Guard = new WriteGuard(context.Ledger, links, context.Clock)
         {
-            IsUpgraded = () => context.Ledger.AllowsLongerLeases,
             HasCaughtUp = () => context.Ledger.HasCaughtUp,
         };
         Own(context.Fence.Guard);

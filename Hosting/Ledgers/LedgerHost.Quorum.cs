@@ -51,16 +51,38 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
                     _machine.Log.Config.Level,
                     _machine.Log.Config.Voters,
                     replicas,
-                    _failure is not null ? $"this replica has stopped until the node is started again: {_failure.Message}"
-                    : _machine.HasLostEntries ? "the end of this replica's log was damaged: it does not vote until it has fetched the lost entries from the leader"
-                    : _refusal);
+                    Trouble());
             }
         }
+    }
+
+    private string? Trouble()
+    {
+        if (_failure is not null)
+        {
+            return $"this replica has stopped until the node is started again: {_failure.Message}";
+        }
+
+        if (_machine.HasLostEntries)
+        {
+            return "the end of this replica's log was damaged: it does not vote until it has fetched the lost entries from the leader";
+        }
+
+        // A leader with this version raises the level when it is elected.
+        var hasOldLeader = _machine.Role == RaftRole.Follower && _machine.Log.Config is { Voters.IsEmpty: false, Level: var level }
+            && level < _codec.OldestLevel;
+        return hasOldLeader ? $"the leader of the {_options.Name} holds an old feature level, or {Kernel.Releases.TooOld}" : _refusal;
     }
 
     /// <summary>Answers a request of another replica. Throws <see cref="TimeoutException"/> if there is no answer in time.</summary>
     public async Task<RaftMessage> AnswerAsync(RaftMessage request, CancellationToken cancel)
     {
+        if (request is RaftMessage.FetchRequest fetch && fetch.Level < _codec.OldestLevel && Status.Role == RaftRole.Leader)
+        {
+            // The replica stops when it gets the answer, so this is not repeated.
+            LedgerLog.TooOld(_logger, _options.Name, _options.NameOf(fetch.Replica.Id));
+        }
+
         var answer = new TaskCompletionSource<RaftMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
         int from;
         lock (_gate)

@@ -63,7 +63,8 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage> : ILog
         (_image, _committed, _applied) = (ledger.Image, ledger.Image, stored.Start.Offset);
         var self = new Voter(vote.Identity.Key, options.Endpoint);
         var replica = new StoredReplica(vote.Vote, stored.Start, stored.Config, stored.Entries) { AcknowledgedEnd = stored.AcknowledgedEnd };
-        _machine = new RaftMachine(options.Raft with { Level = codec.Level }, self, replica, (ulong)Random.Shared.NextInt64());
+        var raft = options.Raft with { Level = codec.Level, OldestLevel = codec.OldestLevel };
+        _machine = new RaftMachine(raft, self, replica, (ulong)Random.Shared.NextInt64());
         _since = clock.Now;
     }
 

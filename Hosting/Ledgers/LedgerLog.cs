@@ -35,4 +35,7 @@ internal static partial class LedgerLog
 
     [LoggerMessage(Level = LogLevel.Error, Message = "{Ledger}: a handler failed on the change at offset {Offset}. The change is in the log and stays valid.")]
     public static partial void HandlerFailed(ILogger logger, Exception failure, string ledger, long offset);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "{Ledger}: node {Node} is refused, because it " + Kernel.Releases.TooOld + ".")]
+    public static partial void TooOld(ILogger logger, string ledger, string node);
 }

@@ -39,6 +39,9 @@ public interface ILedgerCodec<TRecord, TImage>
     /// </summary>
     int Level => 1;
 
+    /// <summary>The level of the oldest release that can run beside this one. Stored data of lower levels is read, and then raised.</summary>
+    int OldestLevel => 1;
+
     /// <summary>The feature level that is needed to read a record.</summary>
     int LevelOf(TRecord record) => 1;
 

@@ -107,7 +107,7 @@ public sealed class FrameClient : IAsyncDisposable
 
     /// <summary>
     /// From now on, the connection uses a tenant's share of the event loops' time, here and in the broker. An ApiVersions request tells the broker, and later requests
-    /// do not wait for its answer. Apache Kafka and earlier versions of our broker ignore what it says.
+    /// do not wait for its answer. Apache Kafka ignores what it says.
     /// </summary>
     public void WorkFor(string tenant)
     {

@@ -8,9 +8,6 @@ namespace Protocol.Transport;
 /// <summary>Finds out whether a broker knows the requests with which links write mirrors. Only Federation's brokers do.</summary>
 public static class MirrorSupport
 {
-    /// <summary>The reason with which earlier releases refuse a mirror on Apache Kafka.</summary>
-    public const string Missing = "its cluster cannot have mirrors: they need Federation's brokers, not others such as Apache Kafka's";
-
     /// <summary>
     /// Asks a broker. Throws <see cref="IOException"/>, <see cref="System.Net.Sockets.SocketException"/> or <see cref="OperationCanceledException"/> when it
     /// cannot be reached.

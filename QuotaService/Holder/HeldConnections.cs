@@ -123,7 +123,7 @@ public sealed class HeldConnections
     }
 
     /// <summary>Processes the answer to the last request that was not empty.</summary>
-    /// <param name="parts">Empty: the allocator has an older version, which does not divide these quotas.</param>
+    /// <param name="parts">Empty: the allocator does not divide these quotas.</param>
     public void Answer(IReadOnlyList<ConnectionPart> parts)
     {
         lock (_gate)

@@ -4,7 +4,7 @@ namespace Broker.Core.Append;
 
 /// <summary>
 /// The last part of a producer snapshot: the ended transactions that still hold back the last stable offset, and the <see cref="AbortedIndex"/>. A snapshot lacks it if
-/// there are neither. Earlier releases and Kafka's tools ignore it.
+/// there are neither. Kafka's tools ignore it.
 /// </summary>
 internal static class TransactionSnapshot
 {

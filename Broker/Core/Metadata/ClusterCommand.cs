@@ -11,11 +11,7 @@ public abstract partial record ClusterCommand
 
     /// <summary>Starts the only broker of a cluster, and forms the cluster if there is none. Reply: <see cref="ClusterReply.Started"/>.</summary>
     /// <param name="Broker">The broker's registration; null: a broker without listeners.</param>
-    public sealed record StartBroker(string ClusterId, BrokerRegistration? Broker = null) : ClusterCommand
-    {
-        /// <summary>An existing cluster gets no new features, because the operator may go back to the previous version.</summary>
-        public bool HoldsFeatures { get; init; }
-    }
+    public sealed record StartBroker(string ClusterId, BrokerRegistration? Broker = null) : ClusterCommand;
 
     /// <summary>Makes topics. Reply: <see cref="ClusterReply.Topics"/>, one result each, in order.</summary>
     /// <param name="Entropy">Random bits for the topic ids. The ledger is deterministic, so it cannot create them.</param>

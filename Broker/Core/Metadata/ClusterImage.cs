@@ -42,20 +42,11 @@ public sealed record ClusterImage
     /// <summary>The first producer id that has not been handed to anyone.</summary>
     public long NextProducerId { get; init; }
 
-    /// <summary>The finalized levels, by the name of the <see cref="Feature"/>. A feature is missing until all nodes support it, and is never removed.</summary>
+    /// <summary>The finalized levels, by the name of the <see cref="Feature"/>. A feature is never removed.</summary>
     public ImmutableSortedDictionary<string, short> Features { get; init; } = ImmutableSortedDictionary.Create<string, short>(StringComparer.Ordinal);
 
-    /// <summary>Whether transactions may be written: every node reads their records, and no older node can join. It never becomes false again.</summary>
-    public bool HasTransactions => Features.ContainsKey(Feature.Transactions.Name);
-
-    /// <summary>Whether logs may be compacted. Brokers learned that in the same release as transactions.</summary>
-    public bool HasCompaction => HasTransactions;
-
-    /// <summary>Whether every broker reads manifests of tiered storage that have pages.</summary>
-    internal bool HasManifestPages => Features.ContainsKey(Feature.ManifestPages.Name);
-
-    /// <summary>The finalized level of transaction.version; 0 if it has none.</summary>
-    public short TransactionVersion => Feature.Transactions.LevelIn(this) ?? 0;
+    /// <summary>The finalized level of transaction.version.</summary>
+    public short TransactionVersion => Feature.Transactions.LevelIn(this);
 
     /// <summary>The topic of that name, or null.</summary>
     public TopicImage? Find(string name) => Topics.GetValueOrDefault(name);

@@ -70,12 +70,7 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
         records.Add(new ClusterRecord.BrokerRegistered(
             new BrokerImage(broker.NodeId, broker.IncarnationId, broker.DirectoryId, Image.Version, broker.EndPoints, broker.Rack, IsFenced: false)));
 
-        if (!start.HoldsFeatures || Image.ClusterId.Length == 0)
-        {
-            // There is no older node that could not read them.
-            records.AddRange(FeatureRules.Missing(Image));
-        }
-
+        records.AddRange(FeatureRules.Missing(Image));
         return new(records, new ClusterReply.Started(clusterId, epoch));
     }
 

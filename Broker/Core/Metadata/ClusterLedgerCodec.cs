@@ -10,7 +10,8 @@ public sealed class ClusterLedgerCodec(StaticBrokerConfigs configs) : ILedgerCod
 {
     public int Level => FeatureRules.MetadataLevel;
 
-    public int LevelOf(ClusterRecord record) => FeatureRules.MetadataLevelOf(record);
+    /// <summary>The level of release d0d43aa.</summary>
+    public int OldestLevel => 4;
 
     public void WriteRecord(IBufferWriter<byte> to, ClusterRecord record) => ClusterRecordCodec.Write(to, record);
 

@@ -42,7 +42,7 @@ public abstract record ClusterRecord
     /// <summary>Brokers have got all producer ids below <paramref name="NextProducerId"/>, to give them to producers.</summary>
     public sealed record ProducerIdsAllocated(long NextProducerId) : ClusterRecord;
 
-    /// <summary>A feature has another finalized level. Older nodes cannot read this: see <see cref="FeatureRules.MetadataLevelOf"/>.</summary>
+    /// <summary>A feature has another finalized level.</summary>
     public sealed record FeatureChanged(string Name, short Level) : ClusterRecord;
 
     /// <summary>A broker has registered, or registered again.</summary>

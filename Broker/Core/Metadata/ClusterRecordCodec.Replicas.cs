@@ -11,7 +11,6 @@ public static partial class ClusterRecordCodec
     private const byte IsShuttingDown = 2;
     private const byte IsRecovering = 1;
 
-    // Older versions ignore this flag.
     private const byte IsUnconfirmed = 2;
 
     private static void WriteReplicated(IBufferWriter<byte> to, ClusterRecord record)

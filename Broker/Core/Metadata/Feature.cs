@@ -1,7 +1,7 @@
 namespace Broker.Core.Metadata;
 
 /// <summary>A feature of the cluster that has levels (KIP-584). Clients read the finalized levels from ApiVersions, and operators change them with UpdateFeatures.</summary>
-/// <param name="MaxLevel">The highest level that this version supports. The cluster finalizes it by itself, once all nodes support the feature.</param>
+/// <param name="MaxLevel">The highest level that this version supports. The cluster finalizes it by itself.</param>
 public sealed record Feature(string Name, short MaxLevel)
 {
     /// <summary>KIP-966. All versions of our brokers keep eligible leader replicas, so the level is always 1 and is not stored.</summary>
@@ -19,11 +19,11 @@ public sealed record Feature(string Name, short MaxLevel)
     /// <summary>The features that this version supports.</summary>
     public static readonly IReadOnlyList<Feature> All = [EligibleLeaderReplicas, ConsumerGroups, ShareGroups, Transactions];
 
-    /// <summary>Manifests of tiered storage may have pages. Clients do not see this feature, and operators cannot change it.</summary>
+    /// <summary>Lets brokers of release d0d43aa write manifests with pages. Clients do not see it, and operators cannot change it.</summary>
     internal static readonly Feature ManifestPages = new("federation.manifest.version", 2);
 
-    /// <summary>The finalized level; null until all nodes support the feature.</summary>
-    public short? LevelIn(ClusterImage image) => this == EligibleLeaderReplicas ? MaxLevel : image.Features.TryGetValue(Name, out var level) ? level : null;
+    /// <summary>The finalized level. Every node supports the highest one, which counts until a level is stored.</summary>
+    public short LevelIn(ClusterImage image) => image.Features.GetValueOrDefault(Name, MaxLevel);
 }
 
 /// <summary>An operator's request for another level of a feature.</summary>

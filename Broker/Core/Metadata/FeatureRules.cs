@@ -8,26 +8,17 @@ public static class FeatureRules
 {
     /// <summary>
     /// The highest level of the metadata log that this version reads. Nodes report what they read with each fetch of that log. The quorum raises its level once all do,
-    /// and refuses older nodes from then on. Nodes of level 2 also read transactions and compacted logs, and those of level 3 consumer groups and share groups.
-    /// Nodes of level 4 read manifests with pages.
+    /// and refuses older nodes from then on.
     /// </summary>
     public const int MetadataLevel = 4;
 
     private const sbyte Upgrade = 1;
     private const sbyte UnsafeDowngrade = 3;
 
-    /// <summary>The level of the metadata log from which it can have the record.</summary>
-    public static int MetadataLevelOf(ClusterRecord record) => record switch
-    {
-        ClusterRecord.FeatureChanged changed when changed.Name == Feature.Transactions.Name => 2,
-        ClusterRecord.FeatureChanged changed when changed.Name == Feature.ManifestPages.Name => 4,
-        ClusterRecord.FeatureChanged => 3,
-        _ => 1,
-    };
-
     /// <summary>The records that give the highest level to each feature without one. A level that an operator has lowered stays.</summary>
     public static IReadOnlyList<ClusterRecord> Missing(ClusterImage image)
-        => [.. Feature.All.Append(Feature.ManifestPages).Where(feature => feature.LevelIn(image) is null)
+        => [.. Feature.All.Append(Feature.ManifestPages)
+            .Where(feature => feature != Feature.EligibleLeaderReplicas && !image.Features.ContainsKey(feature.Name))
             .Select(static feature => new ClusterRecord.FeatureChanged(feature.Name, feature.MaxLevel))];
 
     /// <summary>Decides an operator's request. As in Apache Kafka, nothing changes if one update is refused.</summary>
@@ -60,7 +51,6 @@ public static class FeatureRules
         : update.Level > feature.MaxLevel ? $"the highest level is {feature.MaxLevel}."
         : feature == Feature.EligibleLeaderReplicas && update.Level < feature.MaxLevel ? "the brokers always keep eligible leader replicas."
         : update.Level < 0 ? "the lowest level is 0."
-        : present is null ? "a node of the cluster runs an older version. Upgrade all brokers and controllers. The cluster then raises the level by itself."
         : update.Level < present && update.UpgradeType == Upgrade ? $"it has level {present}. Ask for a downgrade to lower it."
         : update.Level > present && update.UpgradeType != Upgrade ? $"it has level {present}. Ask for an upgrade to raise it."
         : null;

@@ -69,7 +69,7 @@ public sealed class LogComparison(int nodeId, IReplicaLogs logs, TimeSpan silenc
             .ToLookup(static asked => asked.Broker, static asked => (new PartitionReference(asked.Log.Topic.Id, asked.Log.Index), asked.Log.End));
     }
 
-    /// <summary>A broker has answered. It leaves out logs that it cannot read; a broker of an earlier release leaves out all.</summary>
+    /// <summary>A broker has answered. It leaves out logs that it cannot read.</summary>
     /// <param name="reports">Null: the broker is starting, and cannot tell yet.</param>
     public void Heard(int broker, IEnumerable<ReplicaReport>? reports, Instant now)
     {

@@ -19,7 +19,7 @@ internal static class RemoteFormat
     private const short Version = 1;
     private const int FrameBytes = 4 + 2 + 4;
 
-    // A root with the names of pages at its end. Manifests without pages keep the first version, which earlier releases read.
+    // A root with the names of pages at its end. Manifests without pages keep the first version.
     private const short PagedVersion = 2;
 
     public static byte[] Write(ManifestRoot root) => Write(ManifestMagic, root.Pages.IsEmpty ? Version : PagedVersion, to =>

@@ -72,7 +72,7 @@ public sealed record ReplicaView
     /// <summary>What truncations have removed, also before the broker started.</summary>
     internal RemovedRecords Removed { get; init; } = RemovedRecords.None;
 
-    /// <summary>The segments of a new <see cref="ManifestPage"/>; null while the cluster may have brokers that read no pages.</summary>
+    /// <summary>The segments of a new <see cref="ManifestPage"/>; null for a manifest without pages, as release a2b5186 stored it.</summary>
     internal int? PageSegments { get; init; }
 
     /// <summary>The first offset on the disk.</summary>

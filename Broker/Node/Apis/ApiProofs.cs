@@ -7,5 +7,5 @@ namespace Broker.Node.Apis;
 internal sealed class ApiProofs(BrokerOptions options)
 {
     public bool Accepts(ApiKey api, ReadOnlyMemory<byte> proof) =>
-        options.FederationSecret is not { } secret || !options.NeedsApiProofs() || LinkProof.IsValid(secret().Span, api, proof.Span);
+        options.FederationSecret is not { } secret || LinkProof.IsValid(secret().Span, api, proof.Span);
 }

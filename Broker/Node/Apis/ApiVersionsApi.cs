@@ -64,7 +64,7 @@ internal sealed class ApiVersionsApi(Func<ApiTable> apis, MetadataStore metadata
                 response.SupportedFeatures.Add(new() { Name = feature.Name, MaxVersion = feature.MaxLevel });
             }
 
-            if (feature.LevelIn(image) is { } level and > 0)
+            if (feature.LevelIn(image) is > 0 and var level)
             {
                 response.FinalizedFeatures.Add(new() { Name = feature.Name, MinVersionLevel = level, MaxVersionLevel = level });
             }

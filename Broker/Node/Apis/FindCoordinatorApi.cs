@@ -60,7 +60,7 @@ internal sealed class FindCoordinatorApi(GroupCoordinator coordinator, Transacti
     {
         var (error, message) = context.Version > 0 && WhyRefused(context.Version, keyType, key) is { } why
             ? (ErrorCode.InvalidRequest, why)
-            : ready != ErrorCode.None ? (ready, WhyUnavailable(keyType)) : (ErrorCode.None, "");
+            : ready != ErrorCode.None ? (ready, "The coordinator is not available.") : (ErrorCode.None, "");
         var found = error == ErrorCode.None ? CoordinatorOf(context.Connection.Listener, context.Version == 0 ? GroupKeyType : keyType, key) : null;
         if (error == ErrorCode.None && found is null)
         {
@@ -80,10 +80,6 @@ internal sealed class FindCoordinatorApi(GroupCoordinator coordinator, Transacti
             : keyType == TransactionKeyType ? brokers.Find(image, transactions.CoordinatorOf(key), listener)
             : brokers.Self(listener);
     }
-
-    private string WhyUnavailable(sbyte keyType) => keyType == TransactionKeyType && !coordinator.Metadata.HasTransactions
-        ? "Transactions are available once all brokers and controllers of the cluster run a release that has them."
-        : "The coordinator is not available.";
 
     private static string? WhyRefused(short version, sbyte keyType, string key) => keyType switch
     {

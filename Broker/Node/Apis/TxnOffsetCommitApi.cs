@@ -77,7 +77,6 @@ internal sealed class TxnOffsetCommitApi(GroupCoordinator coordinator, Transacti
     private async ValueTask<GroupReply> CommitAsync(short version, TxnOffsetCommitRequest request, List<OffsetToCommit> offsets)
     {
         var (partition, error) = request.GroupId.Length == 0 || !GroupStrings.Fits(request.GroupId) ? (null, ErrorCode.InvalidGroupId)
-            : !coordinator.Metadata.HasTransactions ? (null, ErrorCode.CoordinatorNotAvailable)
             : await coordinator.FindPartitionAsync(request.GroupId).ConfigureAwait(false);
         if (partition is null)
         {

@@ -45,12 +45,6 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
     {
         lock (_running)
         {
-            // Brokers of an older version cannot follow a compacted log in all cases.
-            if (!metadata.Image.HasCompaction)
-            {
-                return false;
-            }
-
             var all = partitions.Topics.Where(static topic => topic.Settings.IsCompacted).SelectMany(static topic => topic.Replicas).Where(static log => log.IsOpen).ToList();
             _uncleanable = new(_uncleanable.IntersectBy(all, static retry => retry.Key));
             var plans = new List<(Partition Partition, CleaningPlan Plan)>();

@@ -93,10 +93,13 @@ public sealed class GroupCoordinator : IDisposable
         return (WhyUnavailable(type) ?? empty) is { } refusal ? new(refusal) : SubmitAsync(groupId, asked, request);
     }
 
-    /// <summary>Null if the cluster has groups of this type. Older brokers would not understand their records.</summary>
-    internal GroupReply.Denied? WhyUnavailable(GroupType type) => (type == GroupType.Share ? Feature.ShareGroups : Feature.ConsumerGroups) is var feature && feature.LevelIn(Metadata) is > 0 ? null
-        : feature.LevelIn(Metadata) is null ? new(ErrorCode.CoordinatorNotAvailable, "These groups are available once all brokers and controllers of the cluster run a release that has them.")
-        : new(ErrorCode.UnsupportedVersion, $"An operator has switched these groups off: {feature.Name} is 0.");
+    /// <summary>Null if the cluster has groups of this type.</summary>
+    internal GroupReply.Denied? WhyUnavailable(GroupType type)
+    {
+        var feature = type == GroupType.Share ? Feature.ShareGroups : Feature.ConsumerGroups;
+        return feature.LevelIn(Metadata) > 0 ? null
+            : new(ErrorCode.UnsupportedVersion, $"An operator has switched these groups off: {feature.Name} is 0.");
+    }
 
     /// <summary>The node id of a group's coordinator; -1 if it has none.</summary>
     internal int CoordinatorOf(string groupId) => _runtime.LeaderOf(Metadata, groupId);

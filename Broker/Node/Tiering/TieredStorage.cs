@@ -51,7 +51,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
             ReadElsewhere = tiering.ReadElsewhere,
             BeginTruncation = BeginTruncation,
             Counters = counters,
-            PageSegments = () => metadata.Image.HasManifestPages ? tiering.PageSegments : null,
+            PageSegments = () => tiering.PageSegments,
         };
     }
 

@@ -16,7 +16,7 @@ namespace Broker.Node.Transactions;
 
 /// <summary>
 /// Coordinates the transactional ids whose partition of __transaction_state this broker leads, with one shard for each partition. The first transactional producer creates
-/// the topic. While a broker of an earlier release could be in the cluster, all requests get COORDINATOR_NOT_AVAILABLE. Thread-safe.
+/// the topic. Thread-safe.
 /// </summary>
 internal sealed partial class TransactionCoordinator : IAsyncDisposable
 {
@@ -66,7 +66,7 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     public void OnAssigned(Partition partition) => _runtime.OnAssigned(partition);
 
     /// <summary>Creates __transaction_state if it does not exist. Returns COORDINATOR_NOT_AVAILABLE if that is not possible now.</summary>
-    public ValueTask<ErrorCode> EnsureTopicAsync() => Metadata.HasTransactions ? _runtime.EnsureTopicAsync() : new(ErrorCode.CoordinatorNotAvailable);
+    public ValueTask<ErrorCode> EnsureTopicAsync() => _runtime.EnsureTopicAsync();
 
     /// <summary>The node id of the id's coordinator; -1 if there is none.</summary>
     public int CoordinatorOf(string transactionalId) => _runtime.LeaderOf(Metadata, transactionalId);
@@ -76,7 +76,6 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     {
         // As in Kafka, every broker refuses the empty id, not only its coordinator.
         var (shard, error) = command.TransactionalId.Length == 0 ? (null, ErrorCode.InvalidRequest)
-            : !Metadata.HasTransactions ? (null, ErrorCode.CoordinatorNotAvailable)
             : await _runtime.FindAsync(command.TransactionalId).ConfigureAwait(false);
         if (shard is null)
         {

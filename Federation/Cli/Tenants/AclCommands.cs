@@ -38,7 +38,7 @@ internal static class AclCommands
         return acl;
     }
 
-    /// <summary>Several operations for the control API. Spaces separate them: an older control node refuses that, but would store another operation for a list with commas.</summary>
+    /// <summary>Several operations for the control API. Spaces separate them.</summary>
     public static string OperationsOf(IEnumerable<string> texts) => string.Join(' ', texts.SelectMany(Choice.Split));
 
     private static Command Change(string verb, string description, Func<string, AclBody, ControlCall<AclList>> change) =>

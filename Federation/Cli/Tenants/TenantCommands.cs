@@ -69,8 +69,6 @@ internal static class TenantCommands
                 Plan = parsed.GetValue(plan),
                 Quotas = QuotaCommands.Read(parsed.GetValue(quotas) ?? []),
                 Topics = [.. (parsed.GetValue(topics) ?? []).Select(TopicOf)],
-
-                // Older control nodes refuse a request with members that they do not know.
                 Clusters = RegionNames.Split(parsed.GetValue(clusters) ?? []) is { Length: > 0 } named ? named : null,
                 Acls = parsed.GetValue(acls) is { Length: > 0 } wanted ? [.. wanted.Select(TenantFile.ParseAcl)] : null,
             };
@@ -128,7 +126,7 @@ internal static class TenantCommands
         await ClientConfigCommand.PrintAsync(kind, credential, bootstrap, "ca.pem", zone: null, cancel).ConfigureAwait(false);
     }
 
-    /// <summary>How far a tenant's set-up is; null if the region does not know, or has an older version.</summary>
+    /// <summary>How far a tenant's set-up is; null if the region does not know.</summary>
     private static async Task<string?> SetUpAsync(ControlClient client, TenantResource tenant, CancellationToken cancel)
     {
         var state = await client.TryGetAsync(TenantCalls.Onboarding(tenant.Name), cancel).ConfigureAwait(false);
@@ -159,7 +157,7 @@ internal static class TenantCommands
             return [$"tenant {made.Tenant} {state}: {made.Problem?.TrimEnd('.')}. Run the command again to continue"];
         }
 
-        // An older control node does not say whether the tests could write. One that continued the work of another process does not know it.
+        // A control node that continued the work of another process does not know whether the tests could write.
         var tests = made.WithoutRecord switch
         {
             { Count: 0 } => "a record was written and read there",

@@ -63,7 +63,7 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
         }
         catch (CliException e) when (e.ExitCode is ExitCode.NotFound or ExitCode.Unreachable)
         {
-            // Some nodes may have an older version, which can only delete the tenant.
+            // The deletion that follows does not depend on this step.
             output.WriteLine($"Writes cannot be refused now, so clients can write until the tenant is deleted: {e.Message}");
         }
     }

@@ -8,7 +8,7 @@ internal static class TenantUse
     /// <summary>Principals and groups that used the tenant within this time are named. Jobs that run once a month are among them.</summary>
     public const int RecentDays = 35;
 
-    /// <param name="clients">The clients that are connected now; null if the region has an older version, which does not say that.</param>
+    /// <param name="clients">The clients that are connected now; null if the region does not know the tenant.</param>
     public static List<string> Describe(GroupList groups, TenantClientList? clients)
     {
         List<string> lines =

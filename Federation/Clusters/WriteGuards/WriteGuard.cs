@@ -29,9 +29,6 @@ internal sealed class WriteGuard(IFederationView ledger, IHomeLinks links, Clock
     private volatile LinkLayout _layout = LinkLayout.Empty;
     private volatile bool _isDisposed;
 
-    /// <summary>Returns whether all processes of the federation have such a guard.</summary>
-    public Func<bool> IsUpgraded { get; init; } = static () => true;
-
     /// <summary>Returns whether this process has got the changes of the ledger that were made before it started.</summary>
     public Func<bool> HasCaughtUp { get; init; } = static () => true;
 

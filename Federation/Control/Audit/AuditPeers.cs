@@ -46,15 +46,12 @@ public sealed class AuditPeers(IFederationView ledger, string own, Action<Socket
         {
             var (json, deadline) = (JsonSerializer.SerializeToUtf8Bytes(query, LedgerJson.Options), clock.Provider.GetUtcNow().UtcDateTime + Timeout);
             var reply = await channel.Audit.ReadAsync(new() { Query = ByteString.CopyFrom(json) }, deadline: deadline, cancellationToken: cancel).ConfigureAwait(false);
-
-            // A node with an older version would ignore a filter that it does not know.
-            return new([.. reply.Entries.Select(static entry => AuditFiles.Parse(entry.Span)).OfType<AuditEntry>().Where(query.Matches)], Next: null, []);
+            return new([.. reply.Entries.Select(static entry => AuditFiles.Parse(entry.Span)).OfType<AuditEntry>()], Next: null, []);
         }
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            var why = e.StatusCode == StatusCode.Unimplemented ? "it has an older version, which writes them only to its log" : channel.Explain(e);
-            return new([], Next: null, [$"the entries of {node} are missing: {why}"]);
+            return new([], Next: null, [$"the entries of {node} are missing: {channel.Explain(e)}"]);
         }
     }
 }

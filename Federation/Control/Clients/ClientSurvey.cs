@@ -116,7 +116,7 @@ internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegio
 
             return (region, clients, clients switch
             {
-                { Silent: [_, ..] silent } => $"the gateways of {string.Join(", ", silent)} do not report, or have an older version",
+                { Silent: [_, ..] silent } => $"the gateways of {string.Join(", ", silent)} do not report",
                 null or { Version: 0 } => "some of its gateways have not reported yet",
                 _ => null,
             });

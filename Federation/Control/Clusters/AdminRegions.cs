@@ -18,7 +18,7 @@ internal sealed class AdminRegions(IFederationView ledger, ControlOptions option
         {
             var peer = options.PeerOf(region) ?? throw new IOException("no process of the region is known");
             var answer = (await peer.MeasureAsync(new MeasureCall.Administer(cluster, call), cancel).ConfigureAwait(false)).Admin
-                ?? throw new IOException("it has an older version");
+                ?? throw new IOException("its answer is empty");
             return answer.Refusal is { } refusal ? throw new RefusedException(refusal) : answer;
         }
         catch (IOException e)

@@ -69,7 +69,7 @@ internal static class GroupResources
         return group with { Regions = [.. group.Regions.Select(Judge)] };
     }
 
-    /// <summary>The group as clients before version 0.3.0 know it. They refuse further members.</summary>
+    /// <summary>The group for a request without `?lag=true`.</summary>
     public static GroupResource WithoutLag(GroupResource group) => group with
     {
         Regions = [.. group.Regions.Select(static region => region with

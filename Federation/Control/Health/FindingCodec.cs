@@ -23,9 +23,4 @@ internal static class FindingCodec
         new Finding(
             message.Code, Enum.IsDefined((Severity)message.Severity) ? (Severity)message.Severity : Severity.Critical, new(message.SubjectKind, message.SubjectName),
             message.Evidence, message.Remedy) { Partitions = message.Partitions, More = message.More, IsLikely = message.IsLikely }));
-
-    /// <summary>The findings of a region's report. Older versions send only sentences, one for each partition of a mirror.</summary>
-    public static IReadOnlyList<Finding> Read(ReportReply reply) => reply.Findings is { } findings
-        ? Read(findings)
-        : FindingSummary.Of(Finding.FromSentences(reply.Troubles));
 }

@@ -111,7 +111,7 @@ internal static class GroupEndpoints
                 : place.AllPartitions().Where(IsWanted).Select(static at => at.Lag).ToList() is var parts && !parts.Contains(null)
                     ? GroupResources.Sum(parts.OfType<LagResource>()) : null);
         return lags.OfType<LagResource>().MaxBy(static lag => lag.LagRecords) ?? throw RefusedException.Unavailable(
-            $"the lag of group {group.Name} is unknown: a partition has no leader, the region has an older version, or it is not the home of the group's bundle");
+            $"the lag of group {group.Name} is unknown: a partition has no leader, or the region is not the home of the group's bundle");
     }
 
     /// <summary>The group in the path. The router leaves %2F as it is, so the names a/b and a%2Fb would be the same.</summary>

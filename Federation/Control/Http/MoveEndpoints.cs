@@ -170,7 +170,7 @@ internal static class MoveEndpoints
             : Problems.Result(reply.Error, reply.Message);
     }
 
-    /// <summary>The answer with the moves. Without `?evidence=true`, it has only the members that older versions of `fed` know.</summary>
+    /// <summary>The answer with the moves. Without `?evidence=true`, it has no evidence.</summary>
     private static MoveList ListOf(MoveResource[] moves, bool? evidence) => new(evidence == true ? moves : [.. moves.Select(static move => move with
     {
         AtRisk = move.AtRisk?.Select(static range => range with { Evidence = null }).ToArray(),

@@ -39,7 +39,7 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
         }
 
         var plan = ImportPlan.Of(tenant, cluster.Name, contents, settings, present);
-        var refusal = present is null ? ImportExclusions.WhyRefused(tenant, wanted.Excluded, contents) ?? contents.WhyHidden : null;
+        var refusal = present is null ? ImportExclusions.WhyRefused(tenant, contents) ?? contents.WhyHidden : null;
         if (refusal is not null && !body.DryRun)
         {
             throw RefusedException.Conflict(refusal);
@@ -49,13 +49,9 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
         {
             var import = plan.Command with { MirrorClusters = mirrors.ConvertAll(static mirror => mirror.Command) };
             await ExecuteAsync(import, body.DryRun, cancel).ConfigureAwait(false);
-
-            // A control leader of an earlier release ignores the exclusions.
-            _ = ExcludedBy(body, ImportRules.OriginOf(ledger.Image, tenant));
         }
 
-        // Also after a new import: a control leader of an earlier release ignores its mirror clusters.
-        foreach (var mirror in present is null && body.DryRun ? [] : mirrors)
+        foreach (var mirror in present is null ? [] : mirrors)
         {
             await ExecuteAsync(mirror.Command, body.DryRun, cancel).ConfigureAwait(false);
         }

@@ -20,12 +20,6 @@ public static class ClusterLedgers
 
         public string? Trouble => ledger.Trouble;
 
-        public bool HasLinkProofs => ledger.HasLinkProofs;
-
-        public bool HasApiProofs => ledger.HasApiProofs;
-
-        public bool AllowsLongerLeases => ledger.AllowsLongerLeases;
-
         public bool HasSafeDefaults => ledger.HasSafeDefaults;
 
         public bool HasCaughtUp => ledger.HasCaughtUp;

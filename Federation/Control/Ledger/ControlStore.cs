@@ -64,7 +64,7 @@ public sealed class ControlStore : IControlLedger, IDisposable
 
     /// <inheritdoc cref="Open(string, string, Clock, ILogger)"/>
     /// <param name="holdsLevel">Whether an existing ledger keeps its feature level, so that the previous version can still read it.</param>
-    /// <param name="hasFollowers">Whether other processes may follow the ledger. A new level would lock out the older ones.</param>
+    /// <param name="hasFollowers">Whether other processes may follow the ledger. A new level would lock out those that are not upgraded.</param>
     public static ControlStore Open(string folder, string node, Clock clock, ILogger logger, bool holdsLevel, bool hasFollowers)
     {
         Disk.CreateDirectory(folder);

@@ -7,18 +7,6 @@ namespace Federation.Control.Ledger;
 /// </summary>
 public interface IControlLedger : IFederationView
 {
-    /// <summary>Always true: since version 0.2.0, links prove to brokers that they know the federation's secret.</summary>
-    bool HasLinkProofs => true;
-
-    /// <summary>
-    /// Whether all processes send such a proof with the requests that grant leases, report what mirrors have and import offsets. Version 0.2.0 does not, so brokers have to
-    /// accept these requests without it during an upgrade.
-    /// </summary>
-    bool HasApiProofs => true;
-
-    /// <summary>Whether all replicas wait for leases as long as the announced `max-round-trip` requires. Older versions do not.</summary>
-    bool AllowsLongerLeases => true;
-
     /// <summary>Whether no process of release d0d43aa can run in the federation any more.</summary>
     bool HasSafeDefaults => true;
 

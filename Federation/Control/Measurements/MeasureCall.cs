@@ -129,7 +129,6 @@ public abstract record MeasureCall
     /// <summary>Returns <see cref="MeasureAnswer.Outlook"/>, or the problem if a cluster does not answer.</summary>
     public sealed record PlanTenantMove(string Tenant, string Cluster) : OfTenantMoves
     {
-        /// <summary>Older versions send none, and always replace an old copy.</summary>
         public TenantMoveOptions? Options { get; init; }
     }
 
@@ -205,7 +204,7 @@ public sealed record MeasureAnswer
 
     public IReadOnlyList<Finding> Findings { get; init; } = [];
 
-    /// <summary>The mirrored topics that groups outside bundles read in the region. Older versions send none.</summary>
+    /// <summary>The mirrored topics that groups outside bundles read in the region.</summary>
     public IReadOnlyList<GroupReading> Readings { get; init; } = [];
 
     public IReadOnlyList<SheetVersion> Versions { get; init; } = [];

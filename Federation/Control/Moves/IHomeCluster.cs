@@ -55,7 +55,7 @@ public interface IHomeCluster
     /// <summary>Deletes the topic with this id from this cluster. Returns null when it does not exist any more, else the reason why the cluster refuses it.</summary>
     Task<string?> DeleteAsync(Guid topicId, CancellationToken cancel) => throw new NotSupportedException();
 
-    /// <summary>The states of those of some topics that the cluster has; null if it cannot tell, because it is Apache Kafka or has an older version.</summary>
+    /// <summary>The states of those of some topics that the cluster has; null if it cannot tell, because it is Apache Kafka.</summary>
     Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
 
     /// <summary>

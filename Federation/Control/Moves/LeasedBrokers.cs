@@ -51,7 +51,7 @@ public sealed class LeasedBrokers(ClusterAddress cluster, Clock clock, ReadOnlyM
                 .OfType<Broker>().ToList();
             if (brokers.Count == 0)
             {
-                throw new IOException("no broker of the cluster answers, or they are of an older version");
+                throw new IOException("no broker of the cluster answers");
             }
 
             var topics = await renew().ConfigureAwait(false);

@@ -43,7 +43,7 @@ internal static class OnboardingEndpoints
                 return Problems.Result(reply.Error, reply.Message);
             }
 
-            // Older versions of `fed` refuse an answer with members that they do not know, and then the tenant's password is lost.
+            // These members are only for callers that ask for them.
             result = registries == true ? await onboarder.WithRegistriesAsync(result, cancel).ConfigureAwait(false) : result;
             result = result with { Steps = steps == true ? result.Steps : null, WithoutRecord = records == true ? result.WithoutRecord : null };
             return Results.Json(result, OnboardingJson.Default.OnboardingResource, statusCode: result.IsComplete ? StatusCodes.Status201Created : StatusCodes.Status202Accepted);

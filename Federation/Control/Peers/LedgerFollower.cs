@@ -50,7 +50,6 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     private volatile Host? _replica;
     private volatile string? _trouble;
     private volatile bool _isSilent;
-    private volatile bool _hasApiProofs;
     private Task _following = Task.CompletedTask;
 
     private LedgerFollower(
@@ -80,16 +79,6 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
 
     /// <summary>The address of the control node while it does not answer, so that the ledger cannot be changed; null while it answers.</summary>
     public string? SilentNode => _trouble is not null && _isSilent ? _channel.Address.Authority : null;
-
-    /// <inheritdoc/>
-    public bool HasLinkProofs => true;
-
-    /// <inheritdoc/>
-    /// <remarks>False until the control node has answered: during an upgrade, a restarted broker must get its lease although that node cannot be reached.</remarks>
-    public bool HasApiProofs => _hasApiProofs;
-
-    /// <inheritdoc/>
-    public bool AllowsLongerLeases => _replica?.Status.Level >= ControlCodec.Guarantees;
 
     /// <inheritdoc/>
     public bool HasSafeDefaults => _replica?.Status.Level >= ControlCodec.SafeDefaults;
@@ -210,20 +199,13 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         }
 
         var first = call.ResponseStream.Current;
-        (_hasApiProofs, _isSilent) = (first.ApiProofs, false);
-        if (!first.Quorum.IsEmpty)
+        if (first.Quorum.IsEmpty)
         {
-            await ObserveAsync(first, call.ResponseStream.MoveNext(cancel)).ConfigureAwait(false);
-            return;
+            throw new InvalidDataException($"the control node {Kernel.Releases.TooOld}");
         }
 
-        void Take(FederationImage image)
-        {
-            StoredCopy.Write(_folder, image);
-            Publish(image, first);
-        }
-
-        await StateStream.ReadAsync(call.ResponseStream, Take, cancel).ConfigureAwait(false);
+        _isSilent = false;
+        await ObserveAsync(first, call.ResponseStream.MoveNext(cancel)).ConfigureAwait(false);
     }
 
     /// <summary>Runs a replica until the stream has ended.</summary>

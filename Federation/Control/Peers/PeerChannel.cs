@@ -17,7 +17,7 @@ internal sealed class PeerChannel : IDisposable
     // With the default of 64 KiB, a longer part of the ledger needs several round trips, and between distant regions more time than the quorum allows.
     private const int StreamWindowBytes = 1024 * 1024;
 
-    // Older versions report a sentence for each partition of a mirror that has a problem.
+    // A region's report has an entry for each partition of its mirrors.
     internal const int MaxReplyBytes = 64 * 1024 * 1024;
     private readonly GrpcChannel _channel;
 

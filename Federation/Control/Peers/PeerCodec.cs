@@ -46,11 +46,9 @@ internal static class PeerCodec
 
     public static FederationReply ReadReply(ByteString json) => JsonSerializer.Deserialize<FederationReply>(json.Span, LedgerJson.Options) ?? throw new InvalidDataException("an empty reply");
 
-    /// <param name="omitsRepeats">Leave out names and errors that the previous mirror has too. Older versions cannot read that.</param>
-    public static ReportReply Write(RegionReport report, bool omitsRepeats = false)
+    public static ReportReply Write(RegionReport report)
     {
         var reply = new ReportReply { Findings = FindingCodec.Write(report.Findings) };
-        reply.Troubles.AddRange(report.Troubles);
         reply.Stored.Add(report.Stored.ToDictionary());
         reply.Clients.Add(report.Clients.Select(Write));
         reply.Forwarded = report.Gateways is { } gateways ? Write(gateways) : null;
@@ -81,11 +79,7 @@ internal static class PeerCodec
             reply.Mirrors.Add(status);
         }
 
-        if (omitsRepeats)
-        {
-            RepeatedTexts.Omit(reply.Mirrors);
-        }
-
+        RepeatedTexts.Omit(reply.Mirrors);
         return reply;
     }
 
@@ -99,7 +93,7 @@ internal static class PeerCodec
                 }),
         ],
         reply.Unready.GroupBy(static t => t.Name).ToDictionary(static t => t.Key, static t => t.First().HasReason ? t.First().Reason : null),
-        FindingCodec.Read(reply))
+        FindingCodec.Read(reply.Findings ?? new()))
     {
         Stored = reply.Stored.ToDictionary(),
         Clients = [.. reply.Clients.Select(Read)],

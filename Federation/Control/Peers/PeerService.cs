@@ -60,11 +60,15 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
             throw new RpcException(new(StatusCode.PermissionDenied, "the follower's data belong to another federation: check the address of the control node and the data folder"));
         }
 
+        if (request.Version < LedgerFollower.Version)
+        {
+            throw new RpcException(new(StatusCode.FailedPrecondition, $"this process {Kernel.Releases.TooOld}"));
+        }
+
         LogFollows(options.Logger, request.Region, request.Node);
         var first = new LedgerBytes
         {
             Secret = ByteString.CopyFrom(options.Secret.Span),
-            LinkProofs = true,
             ApiProofs = true,
             Quorum = ByteString.CopyFrom(store.RunId.ToByteArray()),
             State = store.Image.Version,
@@ -74,9 +78,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
             await responseStream.WriteAsync(first, context.CancellationToken).ConfigureAwait(false);
 
             // An observer fetches while the stream is open.
-            await (request.Version >= LedgerFollower.Version
-                ? Task.Delay(Timeout.Infinite, context.CancellationToken)
-                : StateStream.WriteAsync(store, responseStream, context.CancellationToken)).ConfigureAwait(false);
+            await Task.Delay(Timeout.Infinite, context.CancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (context.CancellationToken.IsCancellationRequested)
         {
@@ -103,7 +105,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
 
     public override async Task<ReportReply> Report(ReportRequest request, ServerCallContext context)
     {
-        var reply = PeerCodec.Write(await RegionOf(request.Region).ReportAsync(context.CancellationToken).ConfigureAwait(false), request.OmitRepeats);
+        var reply = PeerCodec.Write(await RegionOf(request.Region).ReportAsync(context.CancellationToken).ConfigureAwait(false));
         reply.NowMs = options.Clock.WallMs;
         return reply;
     }
@@ -351,7 +353,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
 
     public override async Task<ClientsNoted> NoteClients(ClientsNote request, ServerCallContext context)
     {
-        var (region, acknowledged) = (RegionOf(request.Region), request.Forwarded is { } forwarded ? PeerCodec.Read(forwarded).Ends : null);
+        var (region, acknowledged) = (RegionOf(request.Region), PeerCodec.Read(request.Forwarded ?? new()).Ends);
         await region.NoteGatewaysAsync(request.Node, [.. request.Clients.Select(PeerCodec.Read)], acknowledged, context.CancellationToken).ConfigureAwait(false);
         return new();
     }

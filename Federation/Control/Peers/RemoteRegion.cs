@@ -103,11 +103,6 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             return FindingCodec.Read(await channel.Client.ExamineAsync(new() { Region = region.Name }, deadline: Deadline(ExamineLimit), cancellationToken: cancel).ConfigureAwait(false));
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            // The report of an older version has all that it knows.
-            return [];
-        }
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
@@ -127,7 +122,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version, which computes no digests" : channel.Explain(e), e);
+            throw new IOException(channel.Explain(e), e);
         }
     }
 
@@ -180,7 +175,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+            throw new IOException(channel.Explain(e), e);
         }
     }
 
@@ -197,7 +192,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+            throw new IOException(channel.Explain(e), e);
         }
     }
 
@@ -221,7 +216,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+            throw new IOException(channel.Explain(e), e);
         }
     }
 
@@ -249,10 +244,6 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             var reply = await channel.Client.ReadUsageAsync(request, deadline: Deadline(UsageLimit), cancellationToken: cancel).ConfigureAwait(false);
             return [.. UsageResponse.Parser.ParseFrom(reply.Message).Buckets];
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            throw new IOException("it has an older version", e);
-        }
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
@@ -268,10 +259,6 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             var request = new ReplicasRequest { Region = region.Name, TopicIds = { topics.Select(static id => PeerCodec.Write(id)) } };
             return PeerCodec.Read(await channel.Client.ReadReplicasAsync(request, deadline: Deadline(UsageLimit), cancellationToken: cancel).ConfigureAwait(false));
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            return null;
         }
         catch (RpcException e)
         {
@@ -292,10 +279,8 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             Region = region.Name, Fork = topic, Partition = partition, Offset = offset, WantsProbe = true, WithRecord = withRecord,
         };
-        var (records, last) = await ReadAsync(request, cancel).ConfigureAwait(false);
-
-        // A region with version 0.2.0 sends the batches.
-        return last.Probe is { } probe ? DigestCodec.Read(probe, last.From) : LogProbe.Of(records, last.From, withRecord);
+        var (_, last) = await ReadAsync(request, cancel).ConfigureAwait(false);
+        return DigestCodec.Read(last.Probe ?? throw new IOException($"region {region} has sent no digests of {topic}"), last.From);
     }
 
     private async Task<(byte[] Records, long From)> ReadAsync(string fork, int partition, long offset, bool wantsMore, CancellationToken cancel)
@@ -368,7 +353,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+            throw new IOException(channel.Explain(e), e);
         }
     }
 
@@ -395,13 +380,13 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             cancel.ThrowIfCancellationRequested();
             Volatile.Write(ref _hasMeasureFailed, true);
-            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+            throw new IOException(channel.Explain(e), e);
         }
     }
 
-    public async Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
+    public async Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd> acknowledged, CancellationToken cancel)
     {
-        var forwarded = acknowledged is null ? null : PeerCodec.Write(new GatewayReport(acknowledged, []));
+        var forwarded = PeerCodec.Write(new GatewayReport(acknowledged, []));
         var note = new ClientsNote { Region = region.Name, Node = node, Forwarded = forwarded };
         note.Clients.AddRange(clients.Select(PeerCodec.Write));
         try
@@ -423,11 +408,6 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             var deadline = Deadline(ReportedVersions.Timeout + ReportLimit);
             return (await channel.Client.AwaitLedgerAsync(new() { Region = region.Name, Version = version }, deadline: deadline, cancellationToken: cancel).ConfigureAwait(false)).Nodes;
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            // During an upgrade, an answer is all that an older region can give.
-            return [];
         }
         catch (RpcException e)
         {
@@ -546,12 +526,12 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         }
     }
 
-    /// <summary>The problem if the region's clock is wrong, or this one. Null if they agree, or if the region has an older version.</summary>
+    /// <summary>The problem if the region's clock is wrong, or this one. Null if they agree.</summary>
     /// <param name="theirsMs">The region's time at some moment between this machine's other two.</param>
     private static string? WhyClocksDiffer(long theirsMs, long askedMs, long answeredMs)
     {
         var aheadMs = Math.Max(0, theirsMs - answeredMs) + Math.Min(0, theirsMs - askedMs);
-        return theirsMs == 0 || Math.Abs(aheadMs) < MaxClockDifferenceMs ? null
+        return Math.Abs(aheadMs) < MaxClockDifferenceMs ? null
             : $"its clock is {Math.Abs(aheadMs) / 1000} s {(aheadMs > 0 ? "ahead of" : "behind")} the clock of the region that reports this";
     }
 

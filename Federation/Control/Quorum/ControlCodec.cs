@@ -11,71 +11,15 @@ namespace Federation.Control.Quorum;
 /// </summary>
 internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationImage>
 {
-    /// <summary>The first feature level at which all processes send a proof with the requests that grant leases, report what mirrors have and import offsets.</summary>
-    public const int ApiProofs = 7;
-
-    /// <summary>The first feature level at which several processes of a region share a role.</summary>
-    public const int Standbys = 8;
-
-    /// <summary>The first feature level at which homes that lack records, diverged mirrors and an old ledger are repaired, and loss reports can be closed.</summary>
-    public const int Repairs = 9;
-
-    /// <summary>The first feature level at which mirrors and regions can be removed, and a deleted tenant's name can be used again.</summary>
-    public const int Removals = 10;
-
-    /// <summary>The first feature level at which the ledger keeps events for other systems.</summary>
-    public const int Events = 11;
-
-    /// <summary>The first feature level at which the ledger has bundles.</summary>
-    public const int Bundles = 12;
-
-    /// <summary>The first feature level at which the ledger has the limits, holds and deletions of consumer groups.</summary>
-    public const int Groups = 13;
-
-    /// <summary>The first feature level at which a region can have several clusters.</summary>
-    public const int SeveralClusters = 15;
-
-    /// <summary>The first feature level at which planned moves record the transactions for which they wait.</summary>
-    public const int Guarantees = 16;
-
     /// <summary>The first feature level with the records that <see cref="FederationRecord.NeedsSafeDefaults"/> marks.</summary>
     public const int SafeDefaults = 17;
 
     public int Level => SafeDefaults;
 
-    public int LevelOf(FederationRecord record) => record switch
-    {
-        { NeedsSafeDefaults: true } => SafeDefaults,
-        { NeedsGuards: true } => Guarantees,
-        FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
-        FederationRecord.ClusterLostData or FederationRecord.ForkMissing => Repairs,
-        FederationRecord.OfRemoval or FederationRecord.TenantCreated { CreatedMs: > 0 } => Removals,
-        FederationRecord.LinkProcessesChanged or FederationRecord.LinkLimitSet => SeveralClusters,
-        FederationRecord.PasswordImported or FederationRecord.ClientsRouted => Guarantees,
-        FederationRecord.PolicySet { Policy: { Mirrors: not null } or { DataRegions: not null } } => Guarantees,
-        FederationRecord.GrantSet or FederationRecord.GrantEnded or FederationRecord.PolicySet { Policy.Sharing: not null } => Guarantees,
-        FederationRecord.RolesClaimed => Standbys,
-        FederationRecord.SignInRulesChanged or FederationRecord.SignInsChanged => Guarantees,
-        FederationRecord.OfDrill or FederationRecord.SlotReused => Guarantees,
-        FederationRecord.OfEvents => Events,
-        FederationRecord.ClusterAdded added when Core.Clusters.ClusterCredentials.HasTokens(added.Credentials) => Guarantees,
-        FederationRecord.ClusterImported { Foreign: not null } => Guarantees,
-        FederationRecord.TopicLeaving { KeptIn: not null } or FederationRecord.TenantStateChanged { KeptIn: not null } => Guarantees,
-        FederationRecord.BundleSet => Bundles,
-        FederationRecord.TransactionAwaited or FederationRecord.HomeFenced { RaisesStart: true } => Guarantees,
-        FederationRecord.ClusterImported { Excluded: not null } => Guarantees,
-        FederationRecord.TenantMoveBegun { Options.NewTopics: not null } => Guarantees,
-        FederationRecord.KeyFingerprintsChanged => Guarantees,
-        FederationRecord.GroupChanged => Groups,
-        FederationRecord.TenantMoveBegun { Options.Continues: true } => Guarantees,
-        FederationRecord.SharedCopyNoted => Guarantees,
-        FederationRecord.CopyTakenOver or FederationRecord.SettingsChanged { Defaults: not null } => Guarantees,
-        FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,
-        FederationRecord.OfCluster or FederationRecord.OfTenantMove => SeveralClusters,
+    /// <summary>The level of release d0d43aa.</summary>
+    public int OldestLevel => 16;
 
-        // Version 0.2.0 has level 6, and reads all other records.
-        _ => 1,
-    };
+    public int LevelOf(FederationRecord record) => record.NeedsSafeDefaults ? SafeDefaults : 1;
 
     public void WriteRecord(IBufferWriter<byte> to, FederationRecord record) => to.Write(ControlEntry.Encode(record));
 

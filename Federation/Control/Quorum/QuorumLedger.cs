@@ -26,7 +26,6 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private volatile Host? _host;
-    private volatile bool _hasApiProofs;
     private readonly BackgroundLoop _keepingVoters;
     private readonly bool _hadReplica;
 
@@ -67,16 +66,6 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
             + $"{(status.Voters.Count / 2) + 1} of {status.Voters.Count} control nodes have to be connected",
         _ => null,
     };
-
-    /// <inheritdoc/>
-    public bool HasLinkProofs => true;
-
-    /// <inheritdoc/>
-    /// <remarks>The level of the ledger rises when all processes can read it, and stays.</remarks>
-    public bool HasApiProofs => _hasApiProofs || (_hasApiProofs = Status?.Level >= ControlCodec.ApiProofs);
-
-    /// <inheritdoc/>
-    public bool AllowsLongerLeases => Status?.Level >= ControlCodec.Guarantees;
 
     /// <inheritdoc/>
     public bool HasSafeDefaults => Status?.Level >= ControlCodec.SafeDefaults;

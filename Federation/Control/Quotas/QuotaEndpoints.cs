@@ -30,7 +30,7 @@ internal static class QuotaEndpoints
         {
             var name = tenant ?? DevelopmentTenant;
 
-            // Older versions of `fed` ask for one region, and refuse an answer with members that they do not know.
+            // The answer about one region has no further members.
             var usage = regions == true
                 ? await quotas.UsageInRegionsAsync(name, cancel).ConfigureAwait(false)
                 : new QuotaUsageList(await quotas.UsageAsync(name, cancel).ConfigureAwait(false));

@@ -1,5 +1,4 @@
 using System.Collections.ObjectModel;
-using System.Runtime.CompilerServices;
 using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -21,24 +20,8 @@ namespace Federation.Control.Regions;
 /// <param name="Findings">The problems that the control node's process knows without asking; empty when there are none.</param>
 public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, IReadOnlyDictionary<string, string?> Unready, IReadOnlyList<Finding> Findings)
 {
-    /// <summary>A report whose problems are only sentences.</summary>
-    [OverloadResolutionPriority(-1)]
-    public RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, IReadOnlyDictionary<string, string?> Unready, IReadOnlyList<string> Troubles)
-        : this(Mirrors, Unready, Finding.FromSentences(Troubles))
-    {
-    }
-
     /// <summary>The findings that need an operator, as sentences.</summary>
-    public IReadOnlyList<string> Troubles
-    {
-        get => Finding.ToSentences(FindingSummary.Of(Findings));
-        init => Findings = Finding.FromSentences(value);
-    }
-
-    /// <summary>Like the constructor whose problems are sentences.</summary>
-    [OverloadResolutionPriority(-1)]
-    public void Deconstruct(out IReadOnlyList<PartitionMirrorStatus> Mirrors, out IReadOnlyDictionary<string, string?> Unready, out IReadOnlyList<string> Troubles) =>
-        (Mirrors, Unready, Troubles) = (this.Mirrors, this.Unready, this.Troubles);
+    public IReadOnlyList<string> Troubles => Finding.ToSentences(FindingSummary.Of(Findings));
 
     /// <summary>Since when the region has not answered, in milliseconds since the Unix epoch; null when it does.</summary>
     public long? SilentSinceMs { get; init; }
@@ -49,7 +32,7 @@ public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, 
     /// <summary>The clients of the region's gateways.</summary>
     public IReadOnlyList<ConnectedClients> Clients { get; init; } = [];
 
-    /// <summary>What the region's gateways know about homes in other regions; null if the region does not answer or has an older version.</summary>
+    /// <summary>What the region's gateways know about homes in other regions; null if the region does not answer.</summary>
     public GatewayReport? Gateways { get; init; }
 
     /// <summary>The report on a region that cannot be reached.</summary>
@@ -158,7 +141,7 @@ public interface IRegionPeer
     Task<(byte[] Records, long From)> ReadRecordsAsync(string topic, int partition, long offset, CancellationToken cancel) => ReadForkAsync(topic, partition, offset, cancel);
 
     /// <summary>
-    /// The states of those of some topics that the region's cluster has; null if it cannot tell, because it is Apache Kafka or has an older version. Throws
+    /// The states of those of some topics that the region's cluster has; null if it cannot tell, because it is Apache Kafka. Throws
     /// <see cref="IOException"/> when the region or its cluster does not answer. If the topics are on several clusters, each of them can cause that.
     /// </summary>
     Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
@@ -180,8 +163,8 @@ public interface IRegionPeer
     /// <summary>Tells the region what the gateways of another of its processes know. Throws <see cref="IOException"/> when the region does not answer.</summary>
     /// <param name="node">The name of the process in the ledger.</param>
     /// <param name="clients">The clients that are connected to these gateways.</param>
-    /// <param name="acknowledged">What homes in other regions have acknowledged to them; null if the process has an older version, which does not know that.</param>
-    Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel);
+    /// <param name="acknowledged">What homes in other regions have acknowledged to them.</param>
+    Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd> acknowledged, CancellationToken cancel);
 
     /// <summary>
     /// Waits until the region's processes that clients connect to have a version of the ledger, and returns the names of those that have not confirmed it in time. Throws

@@ -74,10 +74,7 @@ public interface IRegionLink
     IReadOnlyList<AcknowledgedEnd> Acknowledged();
 
     /// <summary>Problems of the region's parts, summarized; empty when there are none.</summary>
-    IReadOnlyList<Finding> Findings() => Finding.FromSentences(Troubles());
-
-    /// <summary>The problems that need an operator, as sentences.</summary>
-    IReadOnlyList<string> Troubles();
+    IReadOnlyList<Finding> Findings();
 }
 
 /// <summary>A region as its control node in this process knows it: from its clusters, its link and its reconcilers. Owns the clusters' admin clients.</summary>
@@ -193,11 +190,6 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     {
         var cluster = Clusters.Of(topic.Tenant).Admin;
         var isGuarded = topic.NeedsGuard() && !await cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
-        if (isGuarded && !_ledger.AllowsLongerLeases)
-        {
-            return new(ErrorCode.UnsupportedVersion, GuardRules.NotUpgraded, 0);
-        }
-
         if (await Clusters.Of(topic.Tenant).Replicas.TryAsync(topic, cancel).ConfigureAwait(false) is { } verdict)
         {
             return verdict;
@@ -282,16 +274,13 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         : Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets with { Problem = WhyUsageIsIncomplete() })
         : (call is MeasureCall.OfTenantMoves ? null : Monitor?.AnswerAsync(call, cancel)) ?? Task.FromException<MeasureAnswer>(new IOException("none of its control nodes is active"));
 
-    public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
+    public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd> acknowledged, CancellationToken cancel)
     {
         if (_ledger.Image.Nodes.ContainsKey(RegionNode.KeyOf(Region.Name, node)))
         {
             NoteProcess(node, findings: null);
             _reported.Note(node, clients);
-            if (acknowledged is not null)
-            {
-                _ends.Note(node, acknowledged);
-            }
+            _ends.Note(node, acknowledged);
         }
 
         return Task.CompletedTask;

@@ -20,7 +20,7 @@ internal sealed class LocalSettings(RegionId region, IControlLedger ledger, Loca
     {
         var (admin, topic) = (clusters.OfName(name).Admin, ledger.Image.Topics.GetValueOrDefault(name));
         var isForLedger = changes.Values.Keys.Any(RpoRules.IsSetting) && !await admin.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
-        var why = topic is null ? null : KafkaRpo.WhyRefused(ledger.Image, topic, changes, ledger.AllowsLongerLeases);
+        var why = topic is null ? null : KafkaRpo.WhyRefused(ledger.Image, topic, changes);
         if ((why ?? (isForLedger ? KafkaRpo.WhyInvalid(changes.ApplyTo([])) : null)) is { } refusal)
         {
             return SettingsAnswer.Refused(ErrorCode.InvalidConfig, refusal);

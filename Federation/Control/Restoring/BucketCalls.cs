@@ -12,7 +12,7 @@ internal sealed class BucketCalls(ClusterClient calls, ReadOnlyMemory<byte> secr
     // Less than the minute that `fed` waits.
     private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(50);
 
-    /// <summary>What the bucket has; null if the cluster has no store, is Apache Kafka, or has an older version.</summary>
+    /// <summary>What the bucket has; null if the cluster has no store, or is Apache Kafka.</summary>
     /// <param name="topics">Null for all.</param>
     public async Task<DescribeBucketResponse?> ReadAsync(List<Guid>? topics, CancellationToken cancel)
     {
@@ -41,6 +41,6 @@ internal sealed class BucketCalls(ClusterClient calls, ReadOnlyMemory<byte> secr
         var answers = await Task.WhenAll(brokers.Select(broker => calls.AskPrivateAsync<RestoreLogsRequest, RestoreLogsResponse>(broker, request, cancel, ReadLimit)))
             .ConfigureAwait(false);
         return [.. answers.Zip(brokers, static (answer, broker) => answer is { ErrorCode: 0 } ? answer
-            : throw new IOException($"{broker.Host}:{broker.Port} {(answer is null ? "has an older version" : $"refuses: {answer.ErrorMessage ?? $"{(ErrorCode)answer.ErrorCode}"}")}"))];
+            : throw new IOException($"{broker.Host}:{broker.Port} {(answer is null ? "is not a broker of Federation" : $"refuses: {answer.ErrorMessage ?? $"{(ErrorCode)answer.ErrorCode}"}")}"))];
     }
 }

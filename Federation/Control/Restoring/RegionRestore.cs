@@ -100,7 +100,7 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
     {
         var plan = new RestorePlan(region, ledger.Image, bucket, isTenant);
         var others = plan.Questions.Select(ids => (Region: ids.Key, Answer: AskAsync(ids.Key, [.. ids], cancel))).ToList();
-        var own = await cluster.ReadReplicasAsync(plan.Ids, cancel).ConfigureAwait(false) ?? throw new IOException($"a broker of {region} has an older version");
+        var own = await cluster.ReadReplicasAsync(plan.Ids, cancel).ConfigureAwait(false) ?? throw new IOException($"the brokers of {region} do not describe their topics");
         var names = await (peerOf(region) ?? throw new IOException($"{region} is starting")).ListTopicsAsync(ledger.Image.ViewedCluster(region), cancel).ConfigureAwait(false);
         var replicas = new Dictionary<RegionId, Dictionary<Guid, ReplicaState>> { [region] = own.ToDictionary(static replica => replica.TopicId) };
         foreach (var (other, answer) in others)

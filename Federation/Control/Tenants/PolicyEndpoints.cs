@@ -36,13 +36,6 @@ internal static class PolicyEndpoints
             return Problems.Result(reply.Error, reply.Message);
         }
 
-        // A control node of an older release drops the rules that it does not know.
-        var stored = ledger.Image.Tenants.Find(tenant)?.Policies.GetValueOrDefault(command.Topic);
-        if (PolicyText.Describe(command.Rules).Keys.Except(PolicyText.Describe(stored ?? new()).Keys).FirstOrDefault() is { } dropped)
-        {
-            return Problems.Result(StatusCodes.Status409Conflict, $"the rule {dropped} was not set: first upgrade all control nodes");
-        }
-
         return Show(ledger, tenant, await PolicyWarnings.FindAsync(control, command, cancel).ConfigureAwait(false));
     }
 

@@ -146,7 +146,6 @@ public sealed partial class HomeSettings : IAsyncDisposable
 
         _elsewhere = [.. isHere[false].Select(static topic => topic.HomeId!.Value)];
 
-        // This comes last, because the ledger refuses it until all control nodes are upgraded.
         foreach (var topics in withDefaults.Chunk(NotesAtOnce))
         {
             await NoteDefaultsAsync(topics, cancel).ConfigureAwait(false);

@@ -14,7 +14,7 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
     /// <summary>The CRC-32C of the names and numbers. A file without it is not checked.</summary>
     public uint? Checksum { get; init; }
 
-    /// <summary>The same for the bytes between regions. Older releases ignore both, and so still read the file.</summary>
+    /// <summary>The same for the bytes between regions.</summary>
     public uint? LinkChecksum { get; init; }
 
     /// <summary>The same for the bytes between zones.</summary>

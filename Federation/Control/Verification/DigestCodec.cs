@@ -22,14 +22,13 @@ internal static class DigestCodec
     public static DigestLogReply Write(LogDigest digest) => WithRecords(digest.Records, new()
     {
         Start = digest.Start, End = digest.End, Next = digest.Next, Hash = ByteString.CopyFrom(digest.Hash.Span), ReadBytes = digest.ReadBytes, IsCompacted = digest.IsCompacted,
-        Batches = { digest.Batches.Select(Write) }, ReadsLongRanges = digest.ReadsLongRanges,
+        Batches = { digest.Batches.Select(Write) }, ReadsLongRanges = true,
     });
 
     public static LogDigest Read(DigestLogReply reply) => new(reply.Start, reply.End, reply.Next, reply.Hash.Memory, reply.ReadBytes)
     {
         Batches = [.. reply.Batches.Select(Read)],
         IsCompacted = reply.IsCompacted,
-        ReadsLongRanges = reply.ReadsLongRanges,
         Records = reply.HasRecords && reply.Records.Length % RecordBytes == 0
             ? [.. Enumerable.Range(0, reply.Records.Length / RecordBytes).Select(index => ReadRecord(reply.Records.Span[(index * RecordBytes)..]))]
             : null,

@@ -80,7 +80,7 @@ public sealed class KafkaMirror(RegionId region) : IReactor<KafkaMirrorInput, Ka
             _topics[open.Topic] = topic = new(new(open.Topic), replica.TopicId, open.FencingEpoch);
         }
 
-        // A link of an older version sends no defaults.
+        // Defaults that the link does not send come from the ledger.
         open = open with { Configs = HomeDefaults.In(MirroredConfigs.Of(target)).SetItems(HomeDefaults.Effective(open.Configs)) };
         (topic.UsedAt, topic.IsCompacted) = (_machine.Now, (target with { Configs = open.Configs }).IsCompacted());
         yield return topic.Kafka.Find();

@@ -20,7 +20,7 @@ internal static class ReplacedReplicas
 
     /// <summary>
     /// Notes the replacement when the region follows its home again: the old replica is then gone, and the new one has no further records.
-    /// The epochs rise without a record of their own, because a quorum with an older version would refuse that, and the region would wait.
+    /// The epochs rise without a record of their own.
     /// </summary>
     public static FederationImage AfterRejoin(FederationImage before, FederationImage after, FederationRecord.ReplicaRejoined back)
     {

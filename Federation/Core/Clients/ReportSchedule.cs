@@ -56,7 +56,7 @@ internal sealed class ReportSchedule
         return _routings.Values.Any(static routing => routing.IsRecent) ? ArrivalInterval : NewsInterval;
     }
 
-    /// <summary>The same after a report that has not arrived. A control node of an older version refuses all of them.</summary>
+    /// <summary>The same after a report that has not arrived.</summary>
     public TimeSpan Failed()
     {
         _lastComplete = null;

@@ -15,7 +15,7 @@ internal static class HomeChanges
 {
     /// <summary>
     /// Changes many topics with one request to each broker, and completes their calls. The result stays null for a call that needs
-    /// <see cref="AlterOne"/>: it removes records or lowers offsets, a broker has to wait for it, or a broker has an older version.
+    /// <see cref="AlterOne"/>: it removes records or lowers offsets, or a broker has to wait for it.
     /// </summary>
     /// <param name="brokers">Has found the topics.</param>
     public static IEnumerable<RegionCall> AlterMany(ClusterBrokers brokers, IEnumerable<AlterHome> calls)
@@ -65,7 +65,7 @@ internal static class HomeChanges
             HighestCommits = [.. call.Task.HighestCommits ?? []],
         };
 
-        // Brokers of an older version accept writes without a lease, and do not know version 1.
+        // Only version 1 has the lease.
         var version = (short)(request.NeedsLease ? 1 : 0);
         List<AlterHomeResponse>? answers = null;
         yield return All.One(brokers.Find([call.TopicId]));
@@ -73,7 +73,7 @@ internal static class HomeChanges
         if (answers is null)
         {
             yield return new Fail(
-                $"a broker ended the connection at AlterHome version {version}, which only Federation's own broker of this version serves");
+                $"a broker ended the connection at AlterHome version {version}, which only Federation's own broker serves");
         }
 
         var results = answers!.ConvertAll(static answer =>

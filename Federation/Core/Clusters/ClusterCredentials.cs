@@ -12,7 +12,7 @@ public sealed record ClusterCredentials
 
     private const byte Format = 1;
 
-    /// <summary>Only for credentials with <see cref="Tokens"/>, which earlier releases cannot use.</summary>
+    /// <summary>Only for credentials with <see cref="Tokens"/>.</summary>
     private const byte TokenFormat = 2;
 
     private const int NonceBytes = 12;

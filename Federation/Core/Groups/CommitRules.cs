@@ -123,7 +123,7 @@ public static class CommitRules
             return commit.CommitLogId == image.LogOf(bundle).HomeId;
         }
 
-        // Brokers of older versions record neither the fencing epoch nor the commit log.
+        // Commits that earlier releases stored have neither the fencing epoch nor the commit log.
         return commit.IsTransactional && bundle.HasIdOnCluster(commit.Group) && commit.CommittedMs > bundle.ChangedMs + BundleStartMs;
     }
 }

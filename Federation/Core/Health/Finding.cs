@@ -79,10 +79,6 @@ public sealed record Finding(string Code, Severity Severity, FindingSubject Subj
     public static IReadOnlyList<string> ToSentences(IEnumerable<Finding> findings) =>
         [.. findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Text)];
 
-    /// <summary>Findings for problems that an older version reports only as sentences.</summary>
-    public static IReadOnlyList<Finding> FromSentences(IEnumerable<string> problems) =>
-        [.. problems.Select(static text => FindingKind.OlderRegionProblem.About(FindingSubject.OwnRegion, text))];
-
     /// <summary>The finding as a problem of a region.</summary>
     public Finding In(RegionId region) =>
         this with { Region = region.Name, Subject = Subject == FindingSubject.OwnRegion ? FindingSubject.Region(region.Name) : Subject };

@@ -55,14 +55,11 @@ public sealed record ProcessReports(Instant Started)
                 continue;
             }
 
-            // Of the processes of older versions, only those with a gateway report.
-            var isSure = isKnown || gateways.Contains(node);
             yield return FindingKind.ProcessSilent.About(
                 FindingSubject.Process(node),
-                $"process {node}{(gateways.Contains(node) ? ", which has a gateway," : "")} has not reported for {silence.TotalSeconds:0} s{(isSure ? "" : ": it is down, or has an older version")}",
+                $"process {node}{(gateways.Contains(node) ? ", which has a gateway," : "")} has not reported for {silence.TotalSeconds:0} s",
                 $"Start {node} or repair its network. If it ends by itself, keep its disk and follow its log. "
-                    + $"If it will not return, remove its addresses with `fed region forget {region} {node}`.")
-                with { Severity = isSure ? Severity.Warning : Severity.Notice };
+                    + $"If it will not return, remove its addresses with `fed region forget {region} {node}`.");
         }
     }
 }

@@ -63,7 +63,7 @@ public abstract partial record FederationCommand
     /// <param name="Ends">Committed end offset of each partition, by number.</param>
     public sealed record NoteFenced(string Tenant, string Name, long FencingEpoch, IReadOnlyList<long> Ends) : OfMove(Tenant, Name)
     {
-        /// <summary>The report is about a failover. False in reports of older versions.</summary>
+        /// <summary>The report is about a failover.</summary>
         public bool IsFailover { get; init; }
 
         /// <summary>The <see cref="TopicMove.Round"/> in which the end offsets were read.</summary>
@@ -79,7 +79,7 @@ public abstract partial record FederationCommand
     public sealed record NoteDrained(string Tenant, string Name, RegionId Region, long FencingEpoch) : OfMove(Tenant, Name);
 
     /// <summary>A region that returned after a failover has copied its diverged records to a separate topic, and will now truncate its replica.</summary>
-    /// <param name="Topic">The tenant's name for the separate topic; null from regions with an older version.</param>
+    /// <param name="Topic">The tenant's name for the separate topic.</param>
     public sealed record NoteFork(string Tenant, string Name, RegionId Region, long FencingEpoch, IReadOnlyList<OffsetRange> Ranges, string? Topic = null)
         : OfMove(Tenant, Name)
     {
@@ -109,7 +109,7 @@ public abstract partial record FederationCommand
     /// <summary>The home has appended the fork's records of a partition to the topic.</summary>
     public sealed record NoteReconciled(string Tenant, string Name, string Fork, ReconciledRange Range) : OfMove(Tenant, Name)
     {
-        /// <summary>The offsets that the home has read. A fork on Apache Kafka can grow meanwhile. Null from older versions.</summary>
+        /// <summary>The offsets that the home has read. A fork on Apache Kafka can grow meanwhile.</summary>
         public OffsetRange? Read { get; init; }
     }
 

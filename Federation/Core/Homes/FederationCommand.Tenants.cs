@@ -84,7 +84,7 @@ public abstract partial record FederationCommand
     {
         /// <summary>
         /// The change from which the sender derived the command; null if there is none. The ledger then applies this change to the present credential instead, so that
-        /// concurrent changes do not undo each other. During an upgrade, a ledger of an older version executes the command itself.
+        /// concurrent changes do not undo each other.
         /// </summary>
         public ScramChange? Scram { get; init; }
     }

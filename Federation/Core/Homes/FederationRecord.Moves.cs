@@ -43,7 +43,7 @@ public abstract partial record FederationRecord
     /// <summary>The old home accepts no more writes; the new home must first replicate up to these end offsets. After a failover: the new home's start offsets.</summary>
     public sealed record HomeFenced(string Tenant, string Name, IReadOnlyList<long> Ends) : OfMove(Tenant, Name)
     {
-        /// <summary>The new home of a failover corrects its earlier report. Older versions would ignore this record.</summary>
+        /// <summary>The new home of a failover corrects its earlier report.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool RaisesStart { get; init; }
     }

@@ -9,11 +9,8 @@ public abstract partial record FederationRecord
     {
     }
 
-    /// <summary>The command that this record completes; null if the command has no id or more records follow. Older versions do not have this.</summary>
+    /// <summary>The command that this record completes; null if the command has no id or more records follow.</summary>
     public CompletedCommand? Completes { get; init; }
-
-    /// <summary>See <see cref="WriteGuards.GuardRules.Mark"/>. It only decides the feature level, and is not stored.</summary>
-    internal bool NeedsGuards { get; init; }
 
     /// <summary>Whether a process of release d0d43aa would refuse or misread this record. It only decides the feature level, and is not stored.</summary>
     internal virtual bool NeedsSafeDefaults => false;

@@ -9,10 +9,10 @@ public sealed record ReplicaState(Guid TopicId, string? Source, long FencingEpoc
     /// <inheritdoc cref="Protocol.Wire.Messages.DescribeHomesResponse.TopicHome.HasContinued"/>
     internal bool HasContinued { get; init; }
 
-    /// <summary>Like <see cref="Ends"/>, the log start offsets. Empty from older versions, and from Apache Kafka outside moves.</summary>
+    /// <summary>Like <see cref="Ends"/>, the log start offsets. Empty from Apache Kafka outside moves.</summary>
     internal IReadOnlyList<long> Starts { get; init; } = [];
 
-    /// <summary>See <see cref="SettingsVersion.Number"/>. Null from older versions and other regions, and if Kafka was not asked.</summary>
+    /// <summary>See <see cref="SettingsVersion.Number"/>. Null from other regions, and if Kafka was not asked.</summary>
     internal long? SettingsNumber { get; init; }
 
     /// <summary>Whether all end offsets are known.</summary>

@@ -7,15 +7,10 @@ namespace Federation.Core.Importing;
 internal static class ImportExclusions
 {
     /// <summary>Why the import would not exclude what the list says, or has to exclude more; otherwise null.</summary>
-    public static string? WhyRefused(string tenant, string? list, ClusterContents contents)
+    public static string? WhyRefused(string tenant, ClusterContents contents)
     {
-        if (contents.Excluded != list)
-        {
-            return "the cluster's region runs an older version, which cannot exclude names. Finish the upgrade first";
-        }
-
         // If the tenant uses an excluded name, it gets the prefix on the cluster. So names with the prefix are always the tenant's.
-        var (excluded, prefix) = (new ExcludedNames(list), QualifiedName.PrefixOf(new TenantId(tenant)));
+        var (excluded, prefix) = (new ExcludedNames(contents.Excluded), QualifiedName.PrefixOf(new TenantId(tenant)));
         bool Matches(string name, bool isTopic) => name.StartsWith(prefix, StringComparison.Ordinal)
             && (excluded.Contains(name, isTopic) || excluded.Contains(name.AsSpan(prefix.Length), isTopic)
                 || Matches(name[prefix.Length..], isTopic));

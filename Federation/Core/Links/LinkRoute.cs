@@ -10,7 +10,7 @@ public readonly record struct LinkEnd(RegionId Region, string Cluster, string Pr
     /// <summary>The cluster that has the region's name.</summary>
     public static LinkEnd FirstClusterOf(RegionId region) => new(region, region.Name);
 
-    /// <summary>An end as messages name it. Earlier releases name no cluster.</summary>
+    /// <summary>An end as messages name it. An empty name means the region's first cluster.</summary>
     public static LinkEnd Of(RegionId region, string cluster, string process = "") => new(region, cluster.Length > 0 ? cluster : region.Name, process);
 
     /// <summary>The cluster and the process, as far as they differ from the region.</summary>

@@ -12,8 +12,8 @@ internal delegate IEnumerable<RegionCall> BatchSteps(ReadOnlyMemory<byte> batche
 
 /// <summary>
 /// The procedure that reads a range of a log in order. Another region's records come over the link. Whenever the link has none, a single
-/// read follows. So only a broker's direct answer says that records are deleted or missing, and a region whose link is down or of an
-/// older release can still be read. Create one for each pass. Pure.
+/// read follows. So only a broker's direct answer says that records are deleted or missing, and a region whose link is down can
+/// still be read. Create one for each pass. Pure.
 /// </summary>
 internal sealed class LogReader(LogRange range, SingleRead read)
 {

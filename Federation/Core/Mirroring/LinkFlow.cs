@@ -16,8 +16,7 @@ internal enum PushPath
 /// Decides whether a stream may push batches now, and on which path. Small writes come first, then the other current records, and then
 /// backlogs. Each kind leaves credits and room on the path for those before it. Pure.
 /// </summary>
-/// <param name="hasLanes">False for a destination of an older release. All batches then take the main path.</param>
-internal sealed class LinkFlow(bool hasLanes)
+internal sealed class LinkFlow
 {
     /// <summary>The most that one push on the main path has, and that one topic may have sent there recently.</summary>
     public const int MaxMainBytes = 256 * 1024;
@@ -43,18 +42,17 @@ internal sealed class LinkFlow(bool hasLanes)
 
     /// <summary>The bytes of backlogs that may be pushed now.</summary>
     public long RoomAt(Instant now) => _window.IsDraining ? 0
-        : Math.Min(Credits - (_mostCredits / 4), hasLanes ? _window.SizeAt(now) - _window.InFlight : long.MaxValue);
+        : Math.Min(Credits - (_mostCredits / 4), _window.SizeAt(now) - _window.InFlight);
 
     /// <summary>How much of one backlog to read at once. On a slow path, a large push would delay the others.</summary>
-    public long TurnBytesAt(Instant now) => !hasLanes ? int.MaxValue
-        : Math.Max(MinTurnBytes, _window.IsMeasuring ? 0 : _window.SizeAt(now) / 8);
+    public long TurnBytesAt(Instant now) => Math.Max(MinTurnBytes, _window.IsMeasuring ? 0 : _window.SizeAt(now) / 8);
 
     /// <summary>The path for a partition's last batches; null if they have to wait like a backlog.</summary>
     public PushPath? PathOfCurrent(SourceTopic topic, int bytes, Instant now)
     {
         // The more the main path has, the smaller the topics that may use it.
         var allowed = Math.Max(MinMainBytes, (MainBytesOfAllTopics - _main.At(now)) * MaxMainBytes / MainBytesOfAllTopics);
-        if (!hasLanes || topic.Traffic.At(now) + bytes <= allowed)
+        if (topic.Traffic.At(now) + bytes <= allowed)
         {
             return Credits > 0 ? PushPath.Main : null;
         }
@@ -63,7 +61,7 @@ internal sealed class LinkFlow(bool hasLanes)
     }
 
     /// <summary>The path for batches of a backlog; null if they have to wait.</summary>
-    public PushPath? PathOfBacklog(Instant now) => RoomAt(now) <= 0 ? null : hasLanes ? PushPath.Lanes : PushPath.Main;
+    public PushPath? PathOfBacklog(Instant now) => RoomAt(now) <= 0 ? null : PushPath.Lanes;
 
     /// <summary>Whether batches of a partition may still be on the lanes.</summary>
     public bool IsOnLanes(SourcePartition partition) => partition.LanesEnd > _window.Received;

@@ -21,7 +21,7 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
     private readonly SortedDictionary<int, SourceBroker> _brokers = [];
     private readonly HashSet<string> _unresolved = new(StringComparer.Ordinal);
     private readonly List<SourcePartition> _endsDue = [];
-    private readonly LinkFlow _flow = new(hasLanes: false);
+    private readonly LinkFlow _flow = new();
     private IReadOnlyDictionary<(string Topic, int Partition), SourceProgress> _earlier = ImmutableDictionary<(string, int), SourceProgress>.Empty;
     private FederationImage _image = image;
     private Instant _now;
@@ -39,9 +39,6 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
 
     /// <summary>Bytes of batches that were pushed.</summary>
     public long PushedBytes { get; private set; }
-
-    /// <summary>Whether the destination opens lanes.</summary>
-    internal bool HasLanes { init => _flow = new(value); }
 
     // For messages. The default cluster has its region's name.
     private string Cluster => Route.Source.Cluster == region.Name ? $"the cluster of {region}" : $"cluster {Route.Source.Cluster}";

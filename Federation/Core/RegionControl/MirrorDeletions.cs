@@ -20,7 +20,7 @@ public sealed class MirrorDeletions
     // The machine's other calls, such as those of a failover, must not wait for these.
     private const int TopicsAtOnce = 4;
 
-    private const string OlderBrokers = "the region's brokers have an older version";
+    private const string NotDeleted = "the cluster still has the topic";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
     private readonly RegionMachine _machine;
@@ -105,7 +105,7 @@ public sealed class MirrorDeletions
             yield return delete.Result.Error switch
             {
                 ErrorCode.UnknownTopicId => new Log($"the removed mirror of {topic.ClusterName} is deleted in {region}"),
-                ErrorCode.None => new Fail(OlderBrokers),
+                ErrorCode.None => new Fail(NotDeleted),
                 var error => new Fail($"the cluster refuses to delete it: {delete.Result.Message ?? error.ToString()}"),
             };
         }
@@ -170,7 +170,7 @@ public sealed class MirrorDeletions
             yield return count;
             if (count.Result > 0)
             {
-                yield return new Fail(OlderBrokers);
+                yield return new Fail(NotDeleted);
             }
         }
 

@@ -105,7 +105,7 @@ public abstract record RegionCall
     /// <summary>Reads whole batches from a region's replica. If the records at the offset were deleted, the result has none, and the log start offset.</summary>
     public sealed record ReadRecords(RegionId Region, FederatedTopic Topic, int Partition, long Offset) : Of<(byte[] Records, long From)>;
 
-    /// <summary>Asks a cluster which of some topics it has, and in which state. The result is null if it cannot tell: it has an older version, or the ledger does not know yet that it is Apache Kafka.</summary>
+    /// <summary>Asks a cluster which of some topics it has, and in which state. The result is null if it cannot tell: the ledger does not know yet that it is Apache Kafka.</summary>
     /// <param name="Region">Null for the machine's own region.</param>
     public sealed record ReadReplicas(RegionId? Region, IReadOnlyList<Guid> Topics) : Of<IReadOnlyList<ReplicaState>?>;
 

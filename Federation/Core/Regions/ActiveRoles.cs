@@ -12,7 +12,7 @@ public static class ActiveRoles
 
     /// <summary>
     /// All link processes mirror. The holder decides which of them can, and other regions send forwarded writes to it. The role has no holder before the region's processes
-    /// first share its mirrors, because earlier releases refuse to give it one. Until then, the active control node does all of this.
+    /// first share its mirrors. Until then, the active control node does all of this.
     /// </summary>
     public const string Link = "link";
 

@@ -25,7 +25,6 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     private bool _listsBatches;
     private bool _listsRecords;
     private long _laterFrom;
-    private bool _mayGrow;
     private int _grownBytes;
 
     // Since there are open keys: the number of batches that differ, and the bytes that had been read before.
@@ -154,7 +153,7 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
         else
         {
             TakeRange(_home!, answer);
-            var limit = _mayGrow && Next > request.From ? Math.Clamp(MaxRangeBytes, 0, DigestRequest.LongRangeBytes) : 0;
+            var limit = Next > request.From ? Math.Clamp(MaxRangeBytes, 0, DigestRequest.LongRangeBytes) : 0;
             _grownBytes = (int)Math.Min(2L * RangeBytes, limit);
         }
     }
@@ -170,7 +169,6 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
 
     private void TakeBounds(LogDigest home, LogDigest mirror)
     {
-        _mayGrow = home.ReadsLongRanges && mirror.ReadsLongRanges;
         _homeFrom = Math.Max(From, home.Start);
         LaterMirrorStart = mirror.Start > _homeFrom ? mirror.Start : null;
         From = Math.Max(_homeFrom, mirror.Start);

@@ -11,10 +11,10 @@ namespace Federation.Core.Verification;
 /// <param name="ListsBatches">Also return <see cref="LogDigest.Batches"/> and <see cref="LogDigest.IsCompacted"/>.</param>
 public sealed record DigestRequest(string Topic, int Partition, long From, long To, int MaxBytes, bool ListsBatches = false)
 {
-    /// <summary>The largest <see cref="MaxBytes"/> that every version accepts.</summary>
+    /// <summary>The <see cref="MaxBytes"/> with which a comparison begins.</summary>
     public const int MaxBytesLimit = 4 * 1024 * 1024;
 
-    /// <summary>The same for a region with <see cref="LogDigest.ReadsLongRanges"/>.</summary>
+    /// <summary>The largest <see cref="MaxBytes"/> that a region accepts.</summary>
     internal const int LongRangeBytes = 16 * MaxBytesLimit;
 
     /// <summary>A digest lists at most this many batches. Without a list, it covers as many for each 4 MiB of a long range.</summary>
@@ -95,7 +95,4 @@ public sealed record LogDigest(long Start, long End, long Next, ReadOnlyMemory<b
 
     /// <summary>Whether the topic's cleanup.policy has compact, if the request asks for the batches.</summary>
     public bool IsCompacted { get; init; }
-
-    /// <summary>Whether the region accepts requests for <see cref="DigestRequest.LongRangeBytes"/>.</summary>
-    internal bool ReadsLongRanges { get; init; }
 }

@@ -85,7 +85,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
         byte[] hash = _isDamaged ? [] : SHA256.HashData(bytes);
         return new(start, end, Next, hash, _readBytes)
         {
-            Batches = request.ListsBatches ? [.. _batches] : [], Records = _isDamaged ? null : _records, ReadsLongRanges = true,
+            Batches = request.ListsBatches ? [.. _batches] : [], Records = _isDamaged ? null : _records,
         };
     }
 

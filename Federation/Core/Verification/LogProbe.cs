@@ -21,7 +21,7 @@ internal sealed record ProbeLog(RegionId Region, FederatedTopic Topic, int Parti
 /// <param name="IsInTransaction">Whether the record belongs to a transaction.</param>
 internal readonly record struct LogProbe(long From, BatchDigest? Batch, RecordDigest? Record = null, bool IsInTransaction = false)
 {
-    /// <summary>Whether <see cref="Batch"/> commits or aborts. Null if it is no marker, or if the region has an older version.</summary>
+    /// <summary>Whether <see cref="Batch"/> commits or aborts. Null if it is no marker.</summary>
     public bool? IsCommit { get; init; }
 
     /// <summary>Throws <see cref="InvalidDataException"/> if the record is asked for, and its batch cannot be read.</summary>

@@ -8,10 +8,6 @@ namespace Federation.Core.WriteGuards;
 /// <summary>Rules for topics on Apache Kafka whose rpo.max and lease the gateways enforce. Pure.</summary>
 internal static class GuardRules
 {
-    public const string NotUpgraded =
-        "rpo.max and automatic failover work on Apache Kafka once all processes are upgraded and reach the control ledger, "
-        + "and none has `feature-level: hold`";
-
     /// <summary>Whether a broker's acknowledgement is not enough for the topic, if that broker is Apache Kafka.</summary>
     public static bool NeedsGuard(this FederatedTopic topic) => topic.Failover == FailoverMode.Auto || RpoRules.Applies(topic.Configs);
 
@@ -39,22 +35,5 @@ internal static class GuardRules
         return following == topic.Mirrors.Length || following >= RpoRules.RegionsOf(topic.Configs) ? null
             : $"topic {topic.Name} has rpo.max, and accepts no records while its mirrors on Apache Kafka keep forks. Discard the fork, "
                 + "add a mirror, or delete rpo.max until the fork is appended and discarded";
-    }
-
-    /// <summary>Marks the records that give such a topic a replica on Apache Kafka. Older gateways would ignore its guarantees.</summary>
-    public static Decision<FederationRecord, FederationReply> Mark(
-        FederationImage image, FederationCommand command, Decision<FederationRecord, FederationReply> decision)
-    {
-        var needsGuards = decision.Records.Count > 0 && command switch
-        {
-            FederationCommand.SetFailover or FederationCommand.SetRpo or FederationCommand.NoteKafkaReplica or FederationCommand.NoteHome
-                or FederationCommand.MoveTopic => decision.Reply.Topic is { } topic && topic.NeedsGuard() && topic.UsesKafka()
-                    && (command is not FederationCommand.MoveTopic move || topic.IsOnKafka(new(move.To))),
-            FederationCommand.BeginTenantMove { TargetKind: ClusterKind.ApacheKafka } move => image.FindCluster(move.Cluster) is { } target
-                && image.TopicsOf(new TenantId(move.Tenant)).Any(topic => topic.IsIn(target.Region) && topic.NeedsGuard()),
-            _ => false,
-        };
-        return needsGuards
-            ? decision with { Records = [.. decision.Records.Select(static one => one with { NeedsGuards = true })] } : decision;
     }
 }

@@ -45,8 +45,7 @@ internal static class KafkaRpo
     }
 
     /// <summary>Why Apache Kafka keeps a topic from getting these changes; null if it does not.</summary>
-    /// <param name="isUpgraded">Whether all processes know these rules.</param>
-    public static string? WhyRefused(FederationImage image, FederatedTopic topic, SettingChanges changes, bool isUpgraded)
+    public static string? WhyRefused(FederationImage image, FederatedTopic topic, SettingChanges changes)
     {
         if (!changes.Values.Any(static change => change.Value is not null && RpoRules.IsSetting(change.Key)))
         {
@@ -59,8 +58,7 @@ internal static class KafkaRpo
             return CutRules.WhyRefused(image, after);
         }
 
-        return WhyInvalid(after.Configs) ?? KafkaRules.WhyRefused(after, image.BundleOf(topic) is not null)
-            ?? (isUpgraded ? null : GuardRules.NotUpgraded);
+        return WhyInvalid(after.Configs) ?? KafkaRules.WhyRefused(after, image.BundleOf(topic) is not null);
     }
 
     /// <summary>The command for those of some changes that are about these settings.</summary>

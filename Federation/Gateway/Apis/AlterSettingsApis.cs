@@ -98,12 +98,9 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
         ? r.Connection.Image?.Topics.GetValueOrDefault(r.Tenant.Names.TopicToCluster(name)) : null;
 
     /// <summary>No cluster can check rpo.max for a topic whose home or mirror is on Apache Kafka.</summary>
-    private (ErrorCode Error, string Reason)? WhyNoRpo(GatewayRequest r, TResource resource)
-    {
-        var isUpgraded = r.Connection.Homes.Fence?.Guard?.IsUpgraded() == true;
-        return TopicOf(r, resource) is { } topic && KafkaRpo.WhyRefused(r.Connection.Image!, topic, RpoOf(resource), isUpgraded) is { } why
+    private (ErrorCode Error, string Reason)? WhyNoRpo(GatewayRequest r, TResource resource) =>
+        TopicOf(r, resource) is { } topic && KafkaRpo.WhyRefused(r.Connection.Image!, topic, RpoOf(resource)) is { } why
             ? (ErrorCode.InvalidConfig, why) : null;
-    }
 
     /// <summary>Removes the settings that the ledger stores for Apache Kafka, and returns the commands that change them.</summary>
     private List<(TResource Resource, FederationCommand Command)> TakeRpo(GatewayRequest r, TRequest request)

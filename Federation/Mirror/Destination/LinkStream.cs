@@ -80,6 +80,11 @@ internal sealed class LinkStream(int number, LinkChannels channels, LinkMeter me
                 throw new InvalidDataException($"the source is {answer.SourceRegion} and speaks version {answer.Version}");
             }
 
+            if (answer.Lanes == 0)
+            {
+                throw new InvalidDataException($"region {answer.SourceRegion} {Kernel.Releases.TooOld}");
+            }
+
             post(new MirrorInput.StreamOpened(number));
             _ = hasTransactions ? Task.CompletedTask : RenewAsync(transactions!);
             _ = EndWithAsync(WriteAsync(call.RequestStream));

@@ -20,7 +20,6 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private readonly MirrorMachine _machine;
     private readonly ReactorLoop<MirrorInput, MirrorEffect> _loop;
     private readonly MirrorDestination _copies;
-    private readonly TransactionSupport _transactions;
     private readonly Action<MirrorLoop> _failed;
     private readonly RouteStreams _streams;
     private (LinkLayout Layout, MirrorInput.ImageChanged Input)? _followed;
@@ -34,8 +33,8 @@ internal sealed class MirrorLoop : IAsyncDisposable
         _loop = new(_machine, options.Clock, new MirrorInput.DeadlineReached(), Perform, Drop, Fail);
         _loop.Stepped += stepped;
         _copies = new(options, $"federation-mirror-{source}", _loop.Post, Fail);
-        _transactions = new(options.Cluster, $"federation-mirror-{source}", options.Clock);
-        _streams = new(options, route, _transactions, _loop.Post);
+        var transactions = new TransactionSupport(options.Cluster, $"federation-mirror-{source}", options.Clock);
+        _streams = new(options, route, transactions, _loop.Post);
     }
 
     /// <summary>Whose topics are copied.</summary>
@@ -76,7 +75,6 @@ internal sealed class MirrorLoop : IAsyncDisposable
         _loop.Dispose();
         await _copies.DisposeAsync().ConfigureAwait(false);
         _streams.Dispose();
-        await _transactions.DisposeAsync().ConfigureAwait(false);
     }
 
     private void Perform(MirrorEffect effect)

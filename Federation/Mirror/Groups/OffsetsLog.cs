@@ -276,7 +276,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     }
 
     /// <summary>
-    /// Returns false for a commit that was read before. To shorten their log, older brokers append all stored offsets again, with the times of the original commits. If
+    /// Returns false for a commit that was read before. To shorten their log, brokers of release 0.2.0 appended all stored offsets again, with the times of the original commits. If
     /// these were sent again, groups that were deleted in another region would come back there. Offsets that were imported late from a third region are left out too:
     /// that region sends them itself.
     /// </summary>

@@ -28,7 +28,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     // The pause before the next request for the topic and its leaders.
     private static readonly TimeSpan FindDelay = TimeSpan.FromSeconds(1);
 
-    // Brokers of earlier releases do not let a fetch wait if its last record is from an earlier leader epoch.
+    // A broker may answer an idle fetch at once, and must not be asked without a pause.
     private static readonly TimeSpan MinIdleRead = TimeSpan.FromMilliseconds(20);
 
     // Shorter than the time between a broker's start and its first check for expired offsets.

@@ -14,8 +14,8 @@ namespace Federation.Mirror.Source;
 /// one abandons it, with its connection. The answers' memory is lent to the payloads and given back when the last of them is.
 /// </summary>
 /// <param name="hasTransactions">
-/// Whether the mirror's brokers keep track of transactions. Then they get everything up to the high watermark. Older ones would show the records of open and aborted
-/// transactions to all consumers, so they get only what a consumer with read_committed sees, and the markers.
+/// Whether the mirror's brokers keep track of transactions. Then they get everything up to the high watermark. Apache Kafka would show the records of open and aborted
+/// transactions to all consumers, so it gets only what a consumer with read_committed sees, and the markers.
 /// </param>
 internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, string clientId, TimeSpan maxWait, int maxPartitionBytes, bool hasTransactions)
     : IAsyncDisposable

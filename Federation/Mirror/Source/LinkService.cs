@@ -21,7 +21,7 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
     /// <summary>The version of the contract that this side speaks. A side must understand all versions from 1 to its own.</summary>
     public const uint Version = 2;
 
-    /// <summary>The version for a destination whose brokers do not keep track of transactions.</summary>
+    /// <summary>The version for a destination whose cluster may be Apache Kafka.</summary>
     public const uint VersionWithoutTransactions = 1;
 
     private readonly Lock _gate = new();
@@ -197,6 +197,11 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
             || Math.Max(hello.DestinationProcess.Length, Math.Max(hello.SourceCluster.Length, hello.DestinationCluster.Length)) > RegionLimits.MaxNodeNameChars)
         {
             throw new RpcException(new Status(StatusCode.InvalidArgument, $"version {hello.Version}, region '{hello.DestinationRegion}'"));
+        }
+
+        if (hello.Lanes == 0)
+        {
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"region {hello.DestinationRegion} {Kernel.Releases.TooOld}"));
         }
 
         if (hello.SourceRegion != options.Region.Name)

@@ -38,7 +38,6 @@ internal sealed class SourceLoop : IAsyncDisposable
         _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image)
         {
             Route = route,
-            HasLanes = agreed.Lanes > 0,
         };
         _loop = new(_machine, options.Clock, new SourceInput.DeadlineReached(), Perform, Drop, Fail);
     }

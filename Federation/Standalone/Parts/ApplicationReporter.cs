@@ -49,7 +49,7 @@ internal sealed class ApplicationReporter : IRegionPart
             }
             catch (Exception)
             {
-                // The control node is down, or has an older version. The next report replaces this one.
+                // The control node is down. The next report replaces this one.
                 pause = schedule.Failed();
             }
 

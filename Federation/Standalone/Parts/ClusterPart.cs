@@ -216,7 +216,6 @@ internal sealed class ClusterPart : IRegionPart
         Size = context.Federation.Size,
         RegionSlot = context.Slot,
         FederationSecret = () => context.Federation.Secret,
-        NeedsApiProofs = () => context.Ledger.HasApiProofs,
         Rack = role.Rack ?? context.Region.Name,
         HasZone = context.Options.Zone is not null,
         Listeners = [.. role.Listeners.Select(l => new Listener(l.Name, l.Bind, l.Advertised.Host, l.Advertised.Port) { Tls = l.OpenTls(context.Logger("broker")) })],

@@ -48,7 +48,7 @@ internal sealed class GatewayReporter : IRegionPart
             }
             catch (Exception)
             {
-                // The control node is down, or has an older version. The next report replaces this one.
+                // The control node is down. The next report replaces this one.
             }
 
             await Task.Delay(pause, _context.Clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

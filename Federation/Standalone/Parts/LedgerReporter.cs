@@ -39,7 +39,7 @@ internal sealed class LedgerReporter : IRegionPart
             }
             catch (Exception)
             {
-                // The control node is down, or has an older version. The next report replaces this one.
+                // The control node is down. The next report replaces this one.
             }
 
             using var due = new CancellationTokenSource(settled < version ? WritesInterval : Interval, context.Clock.Provider);

@@ -17,9 +17,6 @@ public interface IRegionPart : IAsyncDisposable
     /// <summary>Current problems, which `fed status` shows; empty if there are none. Must not block. See <see cref="FindingKind"/>.</summary>
     IReadOnlyList<Finding> Findings() => [];
 
-    /// <summary>The findings that need an operator, as sentences.</summary>
-    IReadOnlyList<string> Troubles() => Finding.ToSentences(Findings());
-
     /// <summary>Writes the part's metrics in Prometheus' text format.</summary>
     /// <param name="labels">Labels for every metric, for example `region="eu"`.</param>
     void WriteMetrics(TextWriter writer, string labels)

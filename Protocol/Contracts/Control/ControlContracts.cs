@@ -186,7 +186,7 @@ public sealed record RegionList(RegionResource[] Regions);
 /// <param name="Addresses">What the process has announced: its addresses, and what clients need to use them, by name.</param>
 public sealed record NodeResource(string Region, string Name, Dictionary<string, string> Addresses)
 {
-    /// <summary>Those of the roles control, registry and http for which the process is the active one of its region; null in answers of older versions.</summary>
+    /// <summary>Those of the roles control, registry and http for which the process is the active one of its region.</summary>
     public string[]? Active { get; init; }
 }
 

@@ -32,7 +32,7 @@ public sealed record GroupInRegion
     public required long Lag { get; init; }
     public required GroupPosition[] Positions { get; init; }
 
-    /// <summary>Only with `?lag=true`, and not from regions with an older version.</summary>
+    /// <summary>Only with `?lag=true`.</summary>
     public GroupDetails? Details { get; init; }
 
     /// <summary>The <see cref="Positions"/>, and the partitions in which the group has lag but no offset.</summary>

@@ -85,7 +85,7 @@ public sealed record MoveResource
     /// <summary>
     /// How <see cref="AtRisk"/> is known, if records are possibly missing and there is no <see cref="SilentMs"/>. "fence": the old home had stopped accepting writes,
     /// and reported its end offsets. "return": it has returned with an empty or an old disk. With the loss "none", "return" says that only its disks
-    /// show this: if they are from a backup, they lack what it acknowledged later. Else absent, because older versions of `fed` refuse answers with this member.
+    /// show this: if they are from a backup, they lack what it acknowledged later. Else absent.
     /// </summary>
     public string? Evidence { get; init; }
 
@@ -93,8 +93,7 @@ public sealed record MoveResource
     public AtRiskResource[]? AtRisk { get; init; }
 
     /// <summary>
-    /// Which evidence <see cref="AtRisk"/> lacks, and why; absent if none. Only requests with `?evidence=true` get this member and <see cref="AtRiskResource.Evidence"/>,
-    /// because older versions of `fed` refuse answers with them.
+    /// Which evidence <see cref="AtRisk"/> lacks, and why; absent if none. Only requests with `?evidence=true` get this member and <see cref="AtRiskResource.Evidence"/>.
     /// </summary>
     public string[]? Unknown { get; init; }
 
@@ -122,8 +121,7 @@ public sealed record AtRiskResource(int Partition, long From, long To)
 public sealed record MoveList(MoveResource[] Moves)
 {
     /// <summary>
-    /// The topics that keep records of earlier and of the last failovers, until an operator discards them. Only `GET /v1/moves?evidence=true` has this member, because
-    /// older versions of `fed` refuse answers with it.
+    /// The topics that keep records of earlier and of the last failovers, until an operator discards them. Only `GET /v1/moves?evidence=true` has this member.
     /// </summary>
     public ForkResource[]? Forks { get; init; }
 

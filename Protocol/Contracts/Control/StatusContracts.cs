@@ -8,7 +8,7 @@ namespace Protocol.Contracts.Control;
 /// <param name="Advice">What the operator should do now, as text; empty if nothing.</param>
 public sealed record StatusResource(string SeenFrom, IReadOnlyList<RegionStatus> Regions, QuorumResource? Control, IReadOnlyList<string> Advice)
 {
-    /// <summary>What is stuck, damaged or at risk, the most severe first; absent in answers of older versions.</summary>
+    /// <summary>What is stuck, damaged or at risk, the most severe first.</summary>
     public IReadOnlyList<FindingResource>? Findings { get; init; }
 }
 

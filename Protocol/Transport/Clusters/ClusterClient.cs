@@ -123,7 +123,7 @@ public sealed class ClusterClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Sends version 0 of a request that Apache Kafka and older brokers do not know, on a connection of its own. Returns null if the broker does not know it. Such a
+    /// Sends version 0 of a request that Apache Kafka does not know, on a connection of its own. Returns null if the broker does not know it. Such a
     /// broker closes the connection. So does a broker that stops, but it accepts no second connection. The answer must have no byte fields.
     /// </summary>
     /// <param name="within">The time limit; null: <see cref="ClusterConnection.AppendLimit"/>.</param>

@@ -34,24 +34,23 @@ public sealed partial class AlterHomeRequest
 
     /// <summary>
     /// If this cluster is the home: the fencing epoch of the last home, this one or an earlier one, that took over from a lost home; 0 if there was none. Records may
-    /// be missing since then, so producers may continue with a gap in their sequences. Older brokers ignore this.
+    /// be missing since then, so producers may continue with a gap in their sequences.
     /// </summary>
     [Field("0+", Tag = 0, Tagged = "0+")]
     public long LastFailover { get; set; }
 
-    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>).</summary>
     [Field("0+", Tag = 1, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 
     /// <summary>
-    /// Deletes the topic instead, unless this cluster is its home or has a higher fencing epoch. The error is then UNKNOWN_TOPIC_ID, as for a repeated request. Older brokers
-    /// ignore this.
+    /// Deletes the topic instead, unless this cluster is its home or has a higher fencing epoch. The error is then UNKNOWN_TOPIC_ID, as for a repeated request.
     /// </summary>
     [Field("0+", Tag = 2, Tagged = "0+")]
     public bool DeletesMirror { get; set; }
 
     /// <summary>
-    /// By partition, the offsets to which those of groups are lowered. No records are removed. Older brokers ignore this.
+    /// By partition, the offsets to which those of groups are lowered. No records are removed.
     /// </summary>
     [Field("0+", Tag = 3, Tagged = "0+")]
     public List<long> HighestCommits { get; set; } = [];

@@ -19,15 +19,15 @@ public sealed partial class ClusterPeerRequest
     [Field("0+", Meaning = Meaning.Opaque)]
     public ReadOnlyMemory<byte> Message { get; set; }
 
-    /// <summary>The ids of the controllers that the sender was started with, in ascending order; empty from older versions. All nodes of a cluster need the same.</summary>
+    /// <summary>The ids of the controllers that the sender was started with, in ascending order; empty in a comparison of logs. All nodes of a cluster need the same.</summary>
     [Field("0+", Tag = 0, Tagged = "0+")]
     public List<int> Controllers { get; set; } = [];
 
-    /// <summary>The number of the sender's region; -1 from older versions.</summary>
+    /// <summary>The number of the sender's region; -1 in a comparison of logs.</summary>
     [Field("0+", Tag = 1, Tagged = "0+")]
     public int RegionSlot { get; set; } = -1;
 
-    /// <summary>In a request without a message: the logs that the sender, which is starting, compares with the receiver's. Older versions ignore this.</summary>
+    /// <summary>In a request without a message: the logs that the sender, which is starting, compares with the receiver's.</summary>
     [Field("0+", Tag = 2, Tagged = "0+")]
     public List<ComparedLog> Logs { get; set; } = [];
 

@@ -51,7 +51,7 @@ public sealed partial class DescribeHomesResponse
         [Field("0+", Tag = 1, Tagged = "0+")]
         public List<long> LogStartOffsets { get; set; } = [];
 
-        /// <summary>When a client last changed the topic's settings; 0 if none has, and -1 from older versions.</summary>
+        /// <summary>When a client last changed the topic's settings; 0 if none has.</summary>
         [Field("0+", Tag = 2, Tagged = "0+")]
         public long SettingsChangedMs { get; set; } = -1;
 

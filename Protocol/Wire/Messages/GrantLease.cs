@@ -22,7 +22,7 @@ public sealed partial class GrantLeaseRequest
     [Field("0+", Meaning = Meaning.TopicId)]
     public List<Guid> Topics { get; set; } = [];
 
-    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>).</summary>
     [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 }

@@ -15,18 +15,18 @@ public sealed partial class ImportOffsetsRequest
     [Field("0+")]
     public List<ImportedGroup> Groups { get; set; } = [];
 
-    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>).</summary>
     [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 
     /// <summary>
     /// The offsets are those of a bundle's commit log. They replace later ones too, also in groups with members. An offset of -1 deletes
-    /// the stored one. A negative commit time means now, but later than its absolute value; older brokers take now.
+    /// the stored one. A negative commit time means now, but later than its absolute value.
     /// </summary>
     [Field("0+", Tag = 1, Tagged = "0+")]
     public bool Replaces { get; set; }
 
-    /// <summary>The region that has sent the offsets; empty for a commit log, and from older links.</summary>
+    /// <summary>The region that has sent the offsets; empty for a commit log.</summary>
     [Field("0+", Tag = 2, Tagged = "0+", Meaning = Meaning.Opaque)]
     public string SourceRegion { get; set; } = "";
 
@@ -67,7 +67,7 @@ public sealed partial class ImportOffsetsRequest
         [Field("0+", Tag = 0, Tagged = "0+")]
         public bool IsStored { get; set; }
 
-        /// <summary>The offset is stored only if the topic has this id. Zero: the topic may have any id. Older brokers ignore this.</summary>
+        /// <summary>The offset is stored only if the topic has this id. Zero: the topic may have any id.</summary>
         [Field("0+", Tag = 1, Tagged = "0+", Meaning = Meaning.TopicId)]
         public Guid TopicId { get; set; }
 

@@ -20,7 +20,7 @@ public sealed partial class MetadataRequest
 
     /// <summary>
     /// Federation's own field: a request for all topics needs only those whose names begin with this text. A gateway sets it to the tenant's prefix, so that a small
-    /// tenant's request does not cost as much as the whole cluster. Apache Kafka and older brokers ignore the tag, so the answer may still have other topics.
+    /// tenant's request does not cost as much as the whole cluster. Apache Kafka ignores the tag, so the answer may still have other topics.
     /// </summary>
     [Field("9+", Nullable = "9+", Tag = FieldAttribute.FirstOwnTag, Tagged = "9+", Meaning = Meaning.Opaque)]
     public string? TopicPrefix { get; set; }

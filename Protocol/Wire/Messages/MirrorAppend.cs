@@ -19,7 +19,7 @@ public sealed partial class MirrorAppendRequest
 
     /// <summary>
     /// The topic's home is this cluster, with exactly this fencing epoch, and the batches are records that only a former home had: they are added at the end of the log,
-    /// at new offsets and with their producers' ids and sequences. Older brokers ignore this, and refuse the request because the topic is not a mirror.
+    /// at new offsets and with their producers' ids and sequences.
     /// </summary>
     [Field("0+", Tag = 0, Tagged = "0+")]
     public bool IsFromFork { get; set; }
@@ -27,7 +27,7 @@ public sealed partial class MirrorAppendRequest
     [Field("0+")]
     public List<PartitionBatches> Partitions { get; set; } = [];
 
-    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>).</summary>
     [Field("0+", Tag = 1, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 

@@ -31,7 +31,7 @@ public sealed partial class MirrorOpenRequest
     [Field("0+")]
     public List<ConfigEntry> Configs { get; set; } = [];
 
-    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>).</summary>
     [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 

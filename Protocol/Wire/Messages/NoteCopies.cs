@@ -16,7 +16,7 @@ public sealed partial class NoteCopiesRequest
     [Field("0+")]
     public List<PartitionCopy> Partitions { get; set; } = [];
 
-    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>).</summary>
     [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 

@@ -95,7 +95,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
     /// <inheritdoc />
     public async Task<SchemaLogPage> ContinueAsync(SchemaLogPosition position, CancellationToken cancel)
     {
-        // Brokers of earlier releases do not let a fetch wait if its last record is from an earlier leader epoch.
+        // A broker may answer an idle fetch at once, and must not be asked without a pause.
         var soonest = Task.Delay(TimeSpan.FromMilliseconds(Math.Min(_pollMs, MinPollMs)), options.Clock.Provider, cancel);
         var page = await FetchAsync(position, _pollMs, cancel);
         _pollMs = page.Next > position.Next ? options.PollMs : Math.Min(2 * _pollMs, options.MaxPollMs);

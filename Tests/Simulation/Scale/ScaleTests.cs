@@ -142,7 +142,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
             Assert.Equal(mirrored.Sum(static topic => topic.Partitions), region.Report().Mirrors.Count(static mirror => mirror.LagRecords == 0));
         });
 
-        var reportBytes = federation.Regions.Max(static region => PeerCodec.Write(region.Report(), omitsRepeats: true).CalculateSize());
+        var reportBytes = federation.Regions.Max(static region => PeerCodec.Write(region.Report()).CalculateSize());
         var (snapshot, read) = (ReadOnlyMemory<byte>.Empty, FederationImage.Empty);
         meter.Measure("a snapshot is written", 1, _ => meter.Run(LargeFederation.Control, () => snapshot = federation.Ledger.WriteSnapshot(federation.Image)));
         var before = printsMemory ? GC.GetTotalMemory(forceFullCollection: true) : 0;

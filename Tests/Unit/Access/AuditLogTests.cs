@@ -116,9 +116,9 @@ public sealed class AuditLogTests : IDisposable
         log.Append([Entry(0), Entry(1), Entry(2)], isOfFederation: true);
         var options = new PeerOptions { Ledger = ledger, Region = static () => null, Secret = default, Logger = NullLogger.Instance };
         await using var standby = await PeerServer.StartAsync(new(IPAddress.Loopback, 0), options with { Audit = log }, null, CancellationToken.None);
-        await using var older = await PeerServer.StartAsync(new(IPAddress.Loopback, 0), options, null, CancellationToken.None);
+        await using var failing = await PeerServer.StartAsync(new(IPAddress.Loopback, 0), options, null, CancellationToken.None);
         ledger.Execute(new FederationCommand.JoinRegion(new("eu")));
-        foreach (var (node, server) in ((string, PeerServer)[])[("older", older), ("own", standby), ("standby", standby)])
+        foreach (var (node, server) in ((string, PeerServer)[])[("failing", failing), ("own", standby), ("standby", standby)])
         {
             ledger.Execute(new FederationCommand.AnnounceNode("eu", node, new Dictionary<string, string> { ["peers"] = $"{server.Url}" }));
         }
@@ -127,7 +127,7 @@ public sealed class AuditLogTests : IDisposable
         using var peers = new AuditPeers(ledger, "eu/own", null, new(new FakeTimeProvider(DateTimeOffset.UtcNow.AddMinutes(1))));
         var answers = await peers.ReadAsync(new(9) { Tenants = ["acme"] }, CancellationToken.None);
         Assert.Equal(["/2", "/0"], answers.SelectMany(static answer => answer.Entries).Select(static entry => entry.Path));
-        Assert.StartsWith("the entries of process older in eu are missing: it has an older", Assert.Single(answers.SelectMany(static answer => answer.Troubles)), StringComparison.Ordinal);
+        Assert.StartsWith("the entries of process failing in eu are missing: ", Assert.Single(answers.SelectMany(static answer => answer.Troubles)), StringComparison.Ordinal);
     }
 
     private static AuditEntry Entry(int n) => new(default, "eu", "alice", n % 2 == 0 ? "acme" : "globex", "POST", $"/{n}", "name=\"acme\"", 200);

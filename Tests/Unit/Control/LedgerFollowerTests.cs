@@ -32,7 +32,6 @@ public sealed class LedgerFollowerTests : IDisposable
         Assert.Equal(["eu", "us"], follower.Image.Regions.Keys);
         Assert.Equal(["eu", "us"], store.Image.Regions.Keys);
         Assert.Equal(FederationSecret.Read(PathOf("eu")), follower.Secret);
-        Assert.True(follower.HasApiProofs);
         var refused = await follower.ExecuteAsync(new FederationCommand.DeleteTopic("demo", "none"));
         Assert.Equal((FederationError.NotFound, "tenant demo has no federated topic none"), (refused.Error, refused.Message));
     }
@@ -208,23 +207,15 @@ public sealed class LedgerFollowerTests : IDisposable
         Assert.Equal((100, 2), (again.Image.Topics.Count, again.Image.Regions.Count));
     }
 
-    /// <summary>Regions are upgraded one after the other. `UpgradeTests` runs the programs of that release.</summary>
     [Fact]
-    public async Task A_follower_of_the_last_release_gets_each_state_on_the_stream_also_one_that_is_longer_than_a_message()
+    public async Task A_follower_that_cannot_be_an_observer_is_refused_with_the_upgrade_step()
     {
         using var store = OpenStore("eu");
         await using var server = await ServeAsync(store, "eu");
         using var channel = new PeerChannel(server.Url);
         using var call = channel.Client.Follow(new FollowRequest { Version = 2 });
-        Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
-        Assert.True(call.ResponseStream.Current.LinkProofs);
-        var states = new ConcurrentQueue<FederationImage>();
-        var reading = StateStream.ReadAsync(call.ResponseStream, states.Enqueue, CancellationToken.None);
-        await Wait.UntilAsync(() => !states.IsEmpty);
-        var settings = new Dictionary<string, string> { ["a"] = new('x', 30_000) };
-        await Task.WhenAll(Enumerable.Range(0, 100).Select(i => store.ExecuteAsync(new FederationCommand.CreateTopic("demo", $"t{i}", 1, "eu", [], settings)).AsTask()));
-        await Wait.UntilAsync(() => reading.IsCompleted || states.Last().Topics.Count == 100);
-        Assert.Equal((0, 100), (states.First().Topics.Count, states.Last().Topics.Count));
+        var refusal = await Assert.ThrowsAsync<Grpc.Core.RpcException>(() => call.ResponseStream.MoveNext(default).WaitAsync(Limit));
+        Assert.Contains("stop all processes", refusal.Status.Detail, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -47,7 +47,7 @@ public sealed class LedgerTransferTests : IDisposable
     [Theory]
     [InlineData(true, 1, 6)]
     [InlineData(false, 14, 30)]
-    public async Task A_snapshot_and_the_entries_after_it_take_a_few_calls_and_older_versions_get_them_too(bool streams, int min, int max)
+    public async Task A_snapshot_and_the_entries_after_it_take_a_few_calls_and_more_without_a_stream(bool streams, int min, int max)
     {
         Fill();
         await using var server = await ServeAsync(_store);

@@ -61,9 +61,6 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
         // After its restart, the old leader gets the change that it missed.
         await StartAsync(leader);
         await Wait.UntilAsync(() => _nodes[leader].Ledger.Image.Topics.ContainsKey("demo.flights"));
-
-        // The nodes have learned that all of them run this version.
-        await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.HasApiProofs));
     }
 
     [Fact]

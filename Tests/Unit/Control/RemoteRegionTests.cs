@@ -79,20 +79,6 @@ public sealed class RemoteRegionTests : IDisposable
     }
 
     [Fact]
-    public async Task The_batch_of_a_region_that_knows_no_probes_is_digested_by_the_caller()
-    {
-        var (batch, builder) = (MemoryLog.Batch(10, 50, epoch: 3), WebApplication.CreateEmptyBuilder(new()));
-        builder.WebHost.UseKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0, on => on.Protocols = HttpProtocols.Http2));
-        builder.Services.AddRouting().AddSingleton(new OlderPeer(batch)).AddGrpc();
-        await using var server = builder.Build();
-        server.MapGrpcService<OlderPeer>();
-        await server.StartAsync(CancellationToken.None);
-        using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(new Uri(server.Urls.Single())), Clock.System);
-        var probe = await region.ProbeAsync("demo.t", 0, 12, withRecord: true, CancellationToken.None);
-        Assert.Equal(LogProbe.Of(batch, 12, withRecord: true), probe);
-    }
-
-    [Fact]
     public async Task A_region_that_another_process_runs_is_found()
     {
         using var store = ControlStore.Open(_folder, Clock.System);
@@ -238,17 +224,5 @@ public sealed class RemoteRegionTests : IDisposable
         await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, Ports.Free()), peers, secure: null, CancellationToken.None);
         using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(server.Url), Clock.System);
         Assert.Equal([used], await region.ReadUsageAsync("acme", CancellationToken.None).WaitAsync(Limit));
-    }
-
-    /// <summary>Answers as version 0.2.0 does.</summary>
-    private sealed class OlderPeer(byte[] batch) : ControlPeer.ControlPeerBase
-    {
-        public override async Task ReadFork(ForkRequest request, IServerStreamWriter<ForkBytes> responseStream, ServerCallContext context)
-        {
-            foreach (var part in batch.Chunk(100))
-            {
-                await responseStream.WriteAsync(new() { Records = ByteString.CopyFrom(part), From = request.Offset });
-            }
-        }
     }
 }

@@ -30,7 +30,7 @@ public sealed class HomeDefaultsTests
         var shown = ConfigEntry.OfTopic(Topic, View).Single(static entry => entry.Definition.Name == Retention);
         Assert.Equal(("-1", ConfigSource.DynamicDefaultBroker), (shown.Value, shown.Source));
 
-        // An older link, or a ledger that does not know the defaults, opens the mirror again.
+        // A ledger that does not know the defaults opens the mirror again.
         Open(None);
         Assert.Equal([KeyValuePair.Create(Retention, "-1")], Promote());
     }
@@ -63,23 +63,22 @@ public sealed class HomeDefaultsTests
     [Fact]
     public void The_ledger_gives_a_restored_home_only_the_defaults_that_it_knows()
     {
-        var (ledger, codec) = (new FederationLedger(), new ControlCodec());
+        var ledger = new FederationLedger();
         FederatedTopic Known() => ledger.Image.Topics["demo.t"];
-        int Do(FederationCommand command)
+        void Do(FederationCommand command)
         {
             var records = ledger.Decide(command, default).Records.ToList();
             records.ForEach(ledger.Apply);
-            return records.Max(codec.LevelOf);
         }
 
         Do(new FederationCommand.JoinRegion(new("eu")));
         Do(new FederationCommand.CreateTopic("demo", "t", 1, "eu", [], None));
         Assert.Empty(MirroredConfigs.Of(Known()));
         var read = HomeDefaults.With(None.Add(Retention, "5"), HomeDefaults.Standard.Remove(Retention).SetItem("retention.bytes", "9"));
-        Assert.True(Do(SettingsRules.Note(Known(), read)) > ControlCodec.SeveralClusters);
+        Do(SettingsRules.Note(Known(), read));
         Assert.Equal(read, MirroredConfigs.Of(Known()));
 
-        Assert.Equal(1, Do(new FederationCommand.NoteSettings("demo", "t", "eu", None)));
+        Do(new FederationCommand.NoteSettings("demo", "t", "eu", None));
         Assert.Empty(MirroredConfigs.Of(Known()));
     }
 

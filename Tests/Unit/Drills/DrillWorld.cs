@@ -109,7 +109,6 @@ internal sealed class DrillWorld
             var bytes = new ArrayBufferWriter<byte>();
             _codec.WriteRecord(bytes, record);
             ledger.Apply(_codec.ReadRecord(bytes.WrittenSpan));
-            Assert.True(record is not FederationRecord.OfDrill || _codec.LevelOf(record) == ControlCodec.Guarantees);
         }
 
         Ledger.Image = ledger.Image;

@@ -55,19 +55,19 @@ public sealed class EventRulesTests
     }
 
     [Fact]
-    public void Without_a_publisher_a_decision_has_only_records_that_older_versions_read()
+    public void Without_a_publisher_a_decision_has_no_events()
     {
-        int Level(FederationCommand command)
+        bool HasEvents(FederationCommand command)
         {
             var ledger = new FederationLedger();
             ledger.Return(_image);
-            return ledger.Decide(command, default).Records.Max(new ControlCodec().LevelOf);
+            return ledger.Decide(command, default).Records.Any(static record => record is FederationRecord.OfEvents);
         }
 
-        Assert.Equal(ControlCodec.Events, Level(Create("acme")));
+        Assert.True(HasEvents(Create("acme")));
         Run(new FederationCommand.SetPublisher("eu/eu", false));
-        Assert.Equal(1, Level(Create("acme")));
-        Assert.Equal(ControlCodec.Events, Level(new FederationCommand.SetPublisher("eu/eu", true)));
+        Assert.False(HasEvents(Create("acme")));
+        Assert.True(HasEvents(new FederationCommand.SetPublisher("eu/eu", true)));
     }
 
     [Fact]

@@ -26,13 +26,12 @@ public sealed class GroupRulesTests
     }
 
     [Fact]
-    public void A_hold_has_an_end_leaves_nothing_behind_and_needs_upgraded_nodes()
+    public void A_hold_has_an_end_and_leaves_nothing_behind()
     {
         Execute(new FederationCommand.HoldGroup("demo", "g", IsHeld: true));
         Assert.Equal(_nowMs + GroupRules.HoldMs, GroupRules.EntryOf(_image, "demo.g").HeldUntilMs);
         Execute(new FederationCommand.HoldGroup("demo", "g", IsHeld: false));
         Assert.Empty(_image.Tenants.Find("demo")!.Groups);
-        Assert.Equal(ControlCodec.Groups, new ControlCodec().LevelOf(new FederationRecord.GroupChanged("demo", "g", GroupEntry.None)));
     }
 
     [Fact]

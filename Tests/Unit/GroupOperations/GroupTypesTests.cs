@@ -248,6 +248,6 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
 
         public IReadOnlyList<AcknowledgedEnd> Acknowledged() => [];
 
-        public IReadOnlyList<string> Troubles() => [];
+        public IReadOnlyList<Federation.Core.Health.Finding> Findings() => [];
     }
 }

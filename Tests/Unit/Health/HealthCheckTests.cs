@@ -34,15 +34,6 @@ public sealed class HealthCheckTests
     }
 
     [Fact]
-    public void A_report_can_be_made_from_sentences()
-    {
-        string[] problems = ["the disk is full"];
-        var report = new RegionReport([], new Dictionary<string, string?>(), problems);
-        Assert.Equal(problems, PeerCodec.Read(PeerCodec.Write(report), "us").Troubles);
-        Assert.Equal("another one", Assert.Single((report with { Troubles = ["another one"] }).Findings).Evidence);
-    }
-
-    [Fact]
     public void The_manual_explains_every_code()
     {
         var manual = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "reference", "findings.md"));
@@ -161,7 +152,7 @@ public sealed class HealthCheckTests
         Assert.Equal(findings, found.Count);
         Assert.Equal(20_000, found.Sum(finding => finding.Partitions * (1 + finding.More)));
 
-        var bytes = PeerCodec.Write(new RegionReport(mirrors, new Dictionary<string, string?>(), found), omitsRepeats: true).ToByteArray();
+        var bytes = PeerCodec.Write(new RegionReport(mirrors, new Dictionary<string, string?>(), found)).ToByteArray();
         Assert.InRange(bytes.Length, 0, 1_000_000);
         var read = PeerCodec.Read(ReportReply.Parser.ParseFrom(bytes), "us");
         Assert.Equal(found, read.Findings);
@@ -189,18 +180,6 @@ public sealed class HealthCheckTests
     public void A_tenant_learns_that_a_cluster_has_no_controller() => Assert.Equal(
         "brokers of eu do not answer, so reads and writes may fail there",
         Assert.Single(TenantFindings.For([ClusterChecks.WithoutController([2, 3]).In(new("eu"))], static _ => true)).Evidence);
-
-    [Fact]
-    public void Older_regions_get_sentences_and_their_sentences_become_findings()
-    {
-        var finding = FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "no answer");
-        var reply = PeerCodec.Write(new RegionReport([Following, Following], new Dictionary<string, string?>(), [finding]));
-        Assert.Equal("no answer", Assert.Single(reply.Troubles));
-        Assert.All(reply.Mirrors, mirror => Assert.Equal("demo.t", mirror.Topic));
-
-        var older = PeerCodec.Read(new ReportReply { Troubles = { Enumerable.Range(0, 500).Select(i => $"mirror of demo.t-{i} from eu: refused") } }, "us").Findings;
-        Assert.Equal((10, "older-region-problem", 490), (older.Count, older[0].Code, older[^1].More));
-    }
 
     [Fact]
     public void A_broker_that_is_down_is_one_finding_and_neither_a_removed_broker_nor_a_new_replica_is_one()
@@ -252,7 +231,7 @@ public sealed class HealthCheckTests
     public void A_process_passes_on_its_findings_until_it_is_silent()
     {
         RegionNode Node(string name, params string[] addresses) => new(new("eu"), name, addresses.ToImmutableSortedDictionary(key => key, _ => "1", StringComparer.Ordinal));
-        RegionNode[] nodes = [Node("control"), Node("gateway", "gateway", "gateway-check"), Node("old", "broker"), Node("quota", "quota")];
+        RegionNode[] nodes = [Node("control"), Node("gateway", "gateway", "gateway-check"), Node("node", "broker"), Node("quota", "quota")];
         var image = FederationImage.Empty with { Nodes = nodes.ToImmutableSortedDictionary(node => node.Key, node => node, StringComparer.Ordinal) };
         var reports = new ProcessReports(default).With("quota", [FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "no answer")], default).With("quota", null, default);
         var limit = default(Instant) + ProcessReports.MaxSilence;
@@ -263,7 +242,7 @@ public sealed class HealthCheckTests
         Assert.Equal("process quota: no answer", Assert.Single(reports.Judge(image, new("eu"), "control", default(Instant) + ProcessReports.MaxFindingsAge)).Evidence);
         Assert.Equal("process quota has not reported for 15 s", Assert.Single(reports.Judge(image, new("eu"), "control", limit)).Evidence);
         Assert.Equal(
-            ["process-silent gateway Warning", "process-silent old Notice", "process-silent quota Warning"],
+            ["process-silent gateway Warning", "process-silent node Warning", "process-silent quota Warning"],
             reports.Judge(image, new("eu"), "control", limit + TimeSpan.FromSeconds(1)).Select(finding => $"{finding.Code} {finding.Subject.Name} {finding.Severity}"));
     }
 }

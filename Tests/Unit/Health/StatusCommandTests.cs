@@ -10,14 +10,12 @@ public sealed class StatusCommandTests
         """;
 
     [Theory]
-    [InlineData("ready", "", """ "advice":[],"findings":[]""", "--check", 0, "Nothing needs to be done.\n")]
-    [InlineData("degraded", "", """ "advice":["Start us."],"findings":[""" + Finding + "]", "--check", 9, "warning [link-down] eu: no records (and 2 more of this kind)\n  What to do: Start us.\n")]
-    [InlineData("degraded", "\"it has stopped\"", """ "advice":[]""", "--check", 9, "eu: it has stopped\n")]
-    [InlineData("unreachable", "", """ "advice":["Start eu."]""", "--output=table", 0, "What to do:\n- Start eu.\n")]
-    public async Task Findings_and_the_sentences_of_older_regions_are_printed(string state, string reasons, string rest, string option, int code, string expected)
+    [InlineData("ready", """ "advice":[],"findings":[]""", "--check", 0, "Nothing needs to be done.\n")]
+    [InlineData("degraded", """ "advice":["Start us."],"findings":[""" + Finding + "]", "--check", 9, "warning [link-down] eu: no records (and 2 more of this kind)\n  What to do: Start us.\n")]
+    public async Task Findings_are_printed(string state, string rest, string option, int code, string expected)
     {
         await using var server = await Fed.ServerAsync(
-            200, "application/json", $$"""{"seenFrom":"eu","regions":[{"name":"eu","state":"{{state}}","runs":[],"reasons":[{{reasons}}]}],{{rest}}}""");
+            200, "application/json", $$"""{"seenFrom":"eu","regions":[{"name":"eu","state":"{{state}}","runs":[],"reasons":[]}],{{rest}}}""");
         var run = await Fed.RunProgramAsync("NO_COLOR", "1", "status", option, "--url", $"{server.Url}");
         Assert.Equal((code, expected), (run.Code, run.Output.ReplaceLineEndings("\n").Split('\n', 3)[2]));
     }

@@ -57,7 +57,6 @@ public sealed class BundleRulesTests
         Assert.Equal(
             [("billing-new", 3)],
             Image.Unadopted(Billing, new Dictionary<string, int> { ["acme.billing-new"] = 3, ["acme.billing-state"] = 1, ["acme.billing-state.fork-2-0a1b2c3d-eu"] = 1, ["demo.billing-x"] = 1 }));
-        Assert.Equal(ControlCodec.Bundles, new ControlCodec().LevelOf(new FederationRecord.BundleSet("acme", "billing", "billing-", [])));
     }
 
     [Theory]

@@ -230,15 +230,6 @@ public sealed class RemovalRulesTests
         Assert.Empty(RemovalChecks.OfStranded(Ap, _ledger.Image, present, _ledger.Image));
     }
 
-    [Fact]
-    public void Removals_wait_until_all_nodes_can_read_them()
-    {
-        var codec = new ControlCodec();
-        Assert.Equal(ControlCodec.Removals, codec.LevelOf(new FederationRecord.MirrorRemoved("acme", "orders", "us")));
-        Assert.Equal(ControlCodec.Removals, codec.LevelOf(new FederationRecord.TenantCreated("acme", [], null) { CreatedMs = 1 }));
-        Assert.Equal(1, codec.LevelOf(new FederationRecord.TenantCreated("acme", [], null)));
-    }
-
     private void Create(string name, params string[] mirrors)
     {
         _ledger.Do(new CreateTopic("acme", name, 1, "eu", mirrors, NoConfigs));

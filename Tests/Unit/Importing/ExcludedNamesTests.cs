@@ -36,15 +36,14 @@ public sealed class ExcludedNamesTests
     public void The_schema_ids_of_an_earlier_import_are_not_assigned_again(string tenant, string? excluded, bool isRefused)
     {
         var contents = new ClusterContents(1) { Topics = [new("_schemas", 1), new("legacy._schemas", 1)], Excluded = excluded };
-        Assert.Equal(isRefused, ImportExclusions.WhyRefused(tenant, excluded, contents) is not null);
+        Assert.Equal(isRefused, ImportExclusions.WhyRefused(tenant, contents) is not null);
     }
 
     [Fact]
     public void An_import_is_refused_if_a_name_would_only_seem_excluded()
     {
         var contents = new ClusterContents(1) { Topics = [new("shop.a-test", 1)], Excluded = "*-test" };
-        Assert.Null(ImportExclusions.WhyRefused("legacy", "*-test", contents));
-        Assert.NotNull(ImportExclusions.WhyRefused("shop", "*-test", contents));
-        Assert.NotNull(ImportExclusions.WhyRefused("legacy", "*-test", contents with { Excluded = null }));
+        Assert.Null(ImportExclusions.WhyRefused("legacy", contents));
+        Assert.NotNull(ImportExclusions.WhyRefused("shop", contents));
     }
 }

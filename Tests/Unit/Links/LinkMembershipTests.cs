@@ -82,15 +82,13 @@ public class LinkMembershipTests
         Assert.Equal(("us us-2", 1), (Sharers, _changes));
     }
 
-    /// <summary>The last release refuses a whole claim that names the role link, and cannot read the records.</summary>
     [Fact]
-    public void Nothing_about_links_is_written_before_all_processes_can_read_it()
+    public void No_process_claims_the_role_link_by_itself_and_the_records_about_links_are_stored()
     {
         Assert.All(_running.Values, process => Assert.Null(process.Election.Next(_ledger.Image, true, static _ => true, _now + TimeSpan.FromHours(1))));
         var codec = new ControlCodec();
         foreach (var record in new FederationRecord[] { new FederationRecord.LinkProcessesChanged("us", ["us", "us-2"]), new FederationRecord.LinkLimitSet("eu", "us", 5000) })
         {
-            Assert.Equal(ControlCodec.SeveralClusters, codec.LevelOf(record));
             var bytes = new ArrayBufferWriter<byte>();
             codec.WriteRecord(bytes, record);
             _ledger.Change(image =>

@@ -21,11 +21,6 @@ public sealed class LinkPathTests
         Assert.InRange(WorstLagMs(rate, tenant, backlogBytes: 0), ModelPath.OneWayMs, ModelPath.OneWayMs + 10);
     }
 
-    /// <summary>Shows that the test above can fail.</summary>
-    [Fact]
-    public void For_a_destination_without_lanes_a_backlog_delays_current_records() =>
-        Assert.True(WorstLagMs(20, "a", 1_000 * Megabyte, hasLanes: false) > 1_000);
-
     [Theory]
     [InlineData(1, 1, Batch)]
     [InlineData(200, 1, Batch)]
@@ -141,10 +136,10 @@ public sealed class LinkPathTests
         }
     }
 
-    private static int WorstLagMs(int rate, string tenant, long backlogBytes, bool hasLanes = true)
+    private static int WorstLagMs(int rate, string tenant, long backlogBytes)
     {
         ModelTopic[] topics = [new("a.history", Batch, 8, backlogBytes), new($"{tenant}.payments", 500)];
-        var path = new ModelPath(rate, topics, hasLanes: hasLanes);
+        var path = new ModelPath(rate, topics);
         path.Run(3_000);
         return WorstLagMs(path, topics[1], 5_000);
     }

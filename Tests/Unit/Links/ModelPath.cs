@@ -28,7 +28,7 @@ internal sealed class ModelPath
     private double _freeAtMs;
     private double _mainArrivalMs;
 
-    public ModelPath(int megabytesPerSecond, IReadOnlyList<ModelTopic> topics, ulong seed = 1, bool hasLanes = true)
+    public ModelPath(int megabytesPerSecond, IReadOnlyList<ModelTopic> topics, ulong seed = 1)
     {
         (_bytesPerMs, _random, _brokers) = (1000 * megabytesPerSecond, new(seed), new(topics));
         foreach (var topic in topics)
@@ -38,7 +38,7 @@ internal sealed class ModelPath
             _image = _image.WithTopic(known);
         }
 
-        _source = new(new("eu"), new("us"), new(), new Prng(1), _image) { HasLanes = hasLanes };
+        _source = new(new("eu"), new("us"), new(), new Prng(1), _image);
         Tell(new MirrorInput.ImageChanged(_image));
     }
 

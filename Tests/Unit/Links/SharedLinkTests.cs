@@ -154,7 +154,7 @@ public sealed class SharedLinkTests : IAsyncDisposable
         var sender = await _world.StartLinkAsync("eu", "eu");
         using var channel = Protocol.Channels.ServiceChannel.Open(new($"http://{sender.LinkEndPoint}"), null);
         using var call = new Protocol.Contracts.Link.Link.LinkClient(channel).Follow();
-        await call.RequestStream.WriteAsync(new() { Hello = new() { Version = 2, SourceRegion = "eu", DestinationRegion = "us", DestinationProcess = "us-2" } });
+        await call.RequestStream.WriteAsync(new() { Hello = new() { Version = 2, Lanes = 1, SourceRegion = "eu", DestinationRegion = "us", DestinationProcess = "us-2" } });
 
         // The greeting, and the first heartbeat.
         Assert.True(await call.ResponseStream.MoveNext() && await call.ResponseStream.MoveNext());

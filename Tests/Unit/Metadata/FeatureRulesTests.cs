@@ -9,7 +9,7 @@ public class FeatureRulesTests
     public void A_single_broker_has_the_highest_level_from_its_start()
     {
         var image = Ledgers.Started().Image;
-        Assert.Equal((true, true, 2), (image.HasTransactions, image.HasCompaction, (int)image.TransactionVersion));
+        Assert.Equal(2, image.Features["transaction.version"]);
     }
 
     [Fact]
@@ -21,7 +21,7 @@ public class FeatureRulesTests
         MetadataLogFormat.Replay(MetadataLogFormat.NewFile(ledger.Image), restarted);
         restarted.Run(new ClusterCommand.StartBroker("cluster"));
         restarted.Run(new ClusterCommand.FinalizeFeatures());
-        Assert.Equal((true, 0), (restarted.Image.HasTransactions, (int)restarted.Image.TransactionVersion));
+        Assert.Equal(0, restarted.Image.TransactionVersion);
     }
 
     [Theory]
@@ -43,22 +43,12 @@ public class FeatureRulesTests
     }
 
     [Fact]
-    public void A_cluster_with_an_older_node_has_no_transactions_and_says_why()
+    public void Metadata_without_stored_features_has_their_highest_levels()
     {
         var ledger = Clusters.Of(2);
-        Assert.Contains("Upgrade all brokers", Update(ledger, 2, upgradeType: 1).Message, StringComparison.Ordinal);
-        Assert.False(ledger.Image.HasTransactions);
-    }
-
-    /// <summary>The quorum refuses to write a record of a higher level than all its nodes read.</summary>
-    [Fact]
-    public void Only_the_records_of_features_need_the_new_level_of_the_metadata_log()
-    {
-        var codec = new ClusterLedgerCodec(Ledgers.Configs());
-        var records = ClusterLedger.SnapshotOf(Ledgers.Started().Image).ToList();
-        Assert.Equal(
-            [("federation.manifest.version", 4), ("group.version", 3), ("share.version", 3), ("transaction.version", 2)],
-            records.Where(record => codec.LevelOf(record) > 1).Select(record => (Assert.IsType<ClusterRecord.FeatureChanged>(record).Name, (int)codec.LevelOf(record))));
+        Assert.Empty(ledger.Image.Features);
+        Assert.All(Feature.All, feature => Assert.Equal(feature.MaxLevel, feature.LevelIn(ledger.Image)));
+        Assert.Equal((ErrorCode.None, 1), (Update(ledger, 1, upgradeType: 2).Error, (int)ledger.Image.TransactionVersion));
     }
 
     private static ClusterReply.Done Update(ClusterLedger ledger, short level, sbyte upgradeType)

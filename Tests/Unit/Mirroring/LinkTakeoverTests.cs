@@ -43,13 +43,18 @@ public class LinkTakeoverTests
         using var third = await OpenAsync(channel);
         Assert.True(await third.ResponseStream.MoveNext().WaitAsync(Patience));
         await EndAsync(third);
+
+        // Only earlier releases offer no lanes.
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => OpenAsync(channel, lanes: 0));
+        Assert.Contains("stop all processes", refusal.Status.Detail, StringComparison.Ordinal);
     }
 
     /// <summary>A stream that is greeted.</summary>
-    private static async Task<AsyncDuplexStreamingCall<FromDestination, FromSource>> OpenAsync(GrpcChannel channel)
+    private static async Task<AsyncDuplexStreamingCall<FromDestination, FromSource>> OpenAsync(GrpcChannel channel, uint lanes = 1)
     {
         var call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(Follow, null, new CallOptions());
-        await call.RequestStream.WriteAsync(new() { Hello = new() { Version = 1, SourceRegion = "eu", DestinationRegion = "us", ClockMs = 1 } });
+        var hello = new Hello { Version = 1, SourceRegion = "eu", DestinationRegion = "us", ClockMs = 1, Lanes = lanes };
+        await call.RequestStream.WriteAsync(new() { Hello = hello });
         Assert.True(await call.ResponseStream.MoveNext().WaitAsync(Patience));
         return call;
     }

@@ -102,7 +102,7 @@ public sealed class TransactionLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_mirror_with_older_brokers_gets_no_records_of_open_or_aborted_transactions()
+    public async Task A_mirror_on_Apache_Kafka_gets_no_records_of_open_or_aborted_transactions()
     {
         var producer = await BeginAsync("first");
         await producer.WriteAsync("x");
@@ -113,9 +113,9 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         using var payload = Assert.Single(fetched.Partitions).Payload!;
         Assert.Equal((1, 2), (payload.Range.BaseOffset, payload.Range.NextOffset));
 
-        await using var older = new FakeBroker();
-        await using TransactionSupport before = new(new([new("127.0.0.1", older.EndPoint.Port)]), "test", Clock.System), after = new(new([_us.Address]), "test", Clock.System);
-        Assert.Equal((false, true), (await before.AskAsync(_limit.Token), await after.AskAsync(_limit.Token)));
+        TransactionSupport unknown = new(new([new("127.0.0.1", Ports.Free())]), "test", Clock.System);
+        TransactionSupport own = new(new([_us.Address]), "test", Clock.System);
+        Assert.Equal((false, true), (await unknown.AskAsync(_limit.Token), await own.AskAsync(_limit.Token)));
     }
 
     [Fact]

@@ -16,21 +16,16 @@ public sealed class ApiProofsTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task After_an_upgrade_each_request_needs_the_proof_for_its_api()
+    public async Task Each_request_needs_the_proof_for_its_api()
     {
-        var isUpgraded = false;
         await using var broker = await BrokerNode.StartAsync(new BrokerOptions
         {
             DataDirectory = _directory,
             Listeners = [new Listener("PLAINTEXT", new IPEndPoint(IPAddress.Loopback, 0), "127.0.0.1", 0)],
             FederationSecret = static () => Door.Secret,
-            NeedsApiProofs = () => Volatile.Read(ref isUpgraded),
             Properties = new Dictionary<string, string> { ["offsets.topic.num.partitions"] = "1" },
         });
         await using var client = await FrameClient.ConnectAsync("127.0.0.1", broker.EndPoints[0].Port, "test");
-        Assert.Equal(0, await RefusalsAsync(static _ => []));
-
-        Volatile.Write(ref isUpgraded, true);
         Assert.Equal(3, await RefusalsAsync(static _ => []));
         Assert.Equal(3, await RefusalsAsync(static api => LinkProof.Of(new byte[32], api)));
         Assert.Equal(2, await RefusalsAsync(static _ => LinkProof.Of(Door.Secret, ApiKey.NoteCopies)));

@@ -288,6 +288,19 @@ public sealed class LedgerHostTests : IDisposable
     }
 
     [Fact]
+    public async Task A_level_below_that_of_the_last_release_rises_to_it_although_it_is_held()
+    {
+        Open(level: 1).Dispose();
+        using (var held = Open(level: 3, holds: true, oldestLevel: 2))
+        {
+            Assert.Equal("NEW is number 0", (await held.ExecuteAsync("NEW")).Value);
+        }
+
+        using var last = Open(level: 2);
+        Assert.Equal(["NEW"], last.Image.All);
+    }
+
+    [Fact]
     public async Task After_an_upgrade_on_a_full_disk_new_records_are_taken_when_there_is_room()
     {
         using (var host = Open(level: 1))
@@ -343,11 +356,11 @@ public sealed class LedgerHostTests : IDisposable
     private string[] Logs() => Directory.GetFiles(_folder, "*.log");
 
     private LedgerHost<string, string, string, Words.State> Open(
-        int node = 0, int level = 1, long minGrowthBytes = 1 << 20, TimeProvider? time = null, bool holds = false) =>
+        int node = 0, int level = 1, long minGrowthBytes = 1 << 20, TimeProvider? time = null, bool holds = false, int oldestLevel = 1) =>
         LedgerHost<string, string, string, Words.State>.Open(
             new LedgerOptions { Folder = _folder, NodeId = node, MinGrowthBytes = minGrowthBytes, Raft = new() { RaisesLevel = !holds } },
             new Words(),
-            new Words.Codec(level) { OnWriteImage = FailIfBroken },
+            new Words.Codec(level, oldestLevel) { OnWriteImage = FailIfBroken },
             NoPeers.Instance,
             new Clock(time ?? TimeProvider.System),
             NullLogger.Instance,

@@ -163,6 +163,29 @@ public sealed class LedgerQuorumTests : IDisposable
         Assert.Equal("NEW is number 1", await ExecuteAnywhereAsync("NEW"));
     }
 
+    [Fact]
+    public async Task After_all_nodes_have_stopped_a_majority_raises_an_old_level_and_refuses_the_old_node()
+    {
+        await (await FormAsync(3)).ExecuteAsync("old");
+        _peers.Hosts.Values.ToList().ForEach(static host => host.Dispose());
+        _peers.Hosts.Clear();
+        var brief = TimeSpan.FromSeconds(1);
+        Host[] upgraded = [.. Enumerable.Range(0, 2).Select(node => Open(node, forms: false, level: 3, fetchTimeout: brief, oldest: 2))];
+        await Wait.UntilAsync(() => upgraded.All(static host => host.Status is { Level: 2, Trouble: null }));
+        Assert.Equal("NEW is number 1", await ExecuteAnywhereAsync("NEW"));
+
+        var old = Open(2, forms: false);
+        await Wait.UntilAsync(() => old.Status.Trouble?.Contains("start a newer version", StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
+    public async Task A_new_node_that_follows_a_leader_with_an_old_level_names_the_upgrade_step()
+    {
+        await FormAsync(1);
+        var joining = Open(1, forms: false, level: 2, oldest: 2);
+        await Wait.UntilAsync(() => joining.Status.Trouble?.Contains("stop all processes", StringComparison.Ordinal) == true);
+    }
+
     private async Task<Host> FormAsync(int nodes)
     {
         using var limit = new CancellationTokenSource(Limit);
@@ -205,7 +228,7 @@ public sealed class LedgerQuorumTests : IDisposable
         }
     }
 
-    private Host Open(int node, bool forms, int level = 1, long minGrowthBytes = 1 << 20, TimeSpan? fetchTimeout = null)
+    private Host Open(int node, bool forms, int level = 1, long minGrowthBytes = 1 << 20, TimeSpan? fetchTimeout = null, int oldest = 1)
     {
         var options = new LedgerOptions
         {
@@ -215,7 +238,7 @@ public sealed class LedgerQuorumTests : IDisposable
             MinGrowthBytes = minGrowthBytes,
             Raft = new RaftSettings { FetchTimeout = fetchTimeout ?? _fetchTimeout, MaxFetchWait = TimeSpan.FromMilliseconds(100), Contacts = [(0, ""), (1, ""), (2, "")] },
         };
-        var host = Host.Open(options, new Words(), new Words.Codec(level), _peers, Clock.System, NullLogger.Instance, (file, bytes, position) =>
+        var host = Host.Open(options, new Words(), new Words.Codec(level, oldest), _peers, Clock.System, NullLogger.Instance, (file, bytes, position) =>
         {
             if (node == _fullNode)
             {

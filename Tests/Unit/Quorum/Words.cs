@@ -19,9 +19,11 @@ internal sealed class Words : IImageLedger<string, string, string, Words.State>
 
     public sealed record State(ImmutableList<string> All);
 
-    internal sealed class Codec(int level = 1) : ILedgerCodec<string, State>
+    internal sealed class Codec(int level = 1, int oldestLevel = 1) : ILedgerCodec<string, State>
     {
         public int Level => level;
+
+        public int OldestLevel => oldestLevel;
 
         /// <summary>Called before an image is written. Tests use it to simulate a disk that fails.</summary>
         public Action OnWriteImage { get; init; } = static () => { };

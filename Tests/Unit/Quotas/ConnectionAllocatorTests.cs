@@ -102,7 +102,7 @@ public class ConnectionAllocatorTests
         held.UseAlone(0.02);
         Assert.Null(held.Open(Limits, "acme", "app"));
 
-        // An allocator of an older version does not divide the quota.
+        // The allocator does not divide the quota.
         held.Answer([]);
         Assert.Null(held.Open(Limits, "acme", "app"));
     }

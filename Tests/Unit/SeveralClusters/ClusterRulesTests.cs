@@ -25,9 +25,8 @@ public sealed class ClusterRulesTests
     public void A_federation_without_further_clusters_writes_nothing_about_them()
     {
         var records = _ledger.Decide(new CreateTenant("acme", [], null) { Clusters = ["eu"] }, default).Records;
-        Assert.Equal(1, new ControlCodec().LevelOf(Assert.Single(records)));
+        Assert.IsType<FederationRecord.TenantCreated>(Assert.Single(records));
         Assert.Empty(_ledger.Decide(new NoteCluster("eu", ClusterKind.Federation, "eu", new(3, 5, true)), default).Records);
-        Assert.Equal(ControlCodec.SeveralClusters, _ledger.Decide(Add("eu-2"), default).Records.Min(new ControlCodec().LevelOf));
     }
 
     [Fact]

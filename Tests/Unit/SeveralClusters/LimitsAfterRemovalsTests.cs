@@ -63,7 +63,7 @@ public sealed class LimitsAfterRemovalsTests
     {
         _ledger.Apply(new FederationRecord.SlotReused("eu", "eu", Slot: 0, Range: 1));
         _ledger.Apply(new FederationRecord.SlotReused("us", "us", Slot: 1, TenantProducerIds.Ranges));
-        Assert.Equal(ControlCodec.Guarantees, _ledger.Decide(Add("new"), default).Records.Max(new ControlCodec().LevelOf));
+        Assert.Contains(_ledger.Decide(Add("new"), default).Records, static record => record is FederationRecord.SlotReused);
         _ledger.Do(Add("new"));
         Assert.Distinct([FirstIdOf(0), FirstIdOf(1), FirstIdOf(Image.Clusters["new"].Slot!.Value)]);
     }

@@ -471,7 +471,6 @@ public sealed class ClientChangesTests
         codec.WriteRecord(record, new FederationRecord.ClientsRouted("demo", Routing));
         codec.WriteImage(image, _ledger.Image);
         var read = (FederationRecord.ClientsRouted)codec.ReadRecord(record.WrittenSpan);
-        Assert.Equal(ControlCodec.Guarantees, codec.LevelOf(read));
         Assert.All(
             [read.Routing, ClientRouting.Of(codec.ReadImage(image.WrittenSpan), "demo")],
             copy => Assert.Equal(JsonSerializer.Serialize(Routing), JsonSerializer.Serialize(copy)));

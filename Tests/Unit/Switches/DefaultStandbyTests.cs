@@ -49,7 +49,7 @@ public sealed class DefaultStandbyTests
         var named = routing with { Routes = new ClientWish.Standby(null, "eu", "us").ApplyTo(routing.Routes, [], ["eu", "us"]) };
 
         Assert.Equal((false, ControlCodec.SafeDefaults), (routing.Routes.StopsWithLease(), LevelOf(routing)));
-        Assert.Equal((true, ControlCodec.Guarantees), (named.Routes.StopsWithLease(), LevelOf(named)));
+        Assert.Equal((true, 1), (named.Routes.StopsWithLease(), LevelOf(named)));
 
         static int LevelOf(ClientRouting routing) => new ControlCodec().LevelOf(new FederationRecord.ClientsRouted("acme", routing));
     }

@@ -82,16 +82,6 @@ public class ManifestPagesTests
         Assert.Equal(version, RootOf(Paged(WithSegments(segments), size: 3))[4]);
 
     [Fact]
-    public void Pages_wait_for_a_level_that_earlier_releases_do_not_have()
-    {
-        var ledger = new ClusterLedger();
-        FeatureRules.Missing(ledger.Image).Where(static record => FeatureRules.MetadataLevelOf(record) <= 3).ToList().ForEach(ledger.Apply);
-        Assert.False(ledger.Image.HasManifestPages);
-        ledger.Apply(Assert.Single(FeatureRules.Missing(ledger.Image)));
-        Assert.True(ledger.Image.HasManifestPages);
-    }
-
-    [Fact]
     public async Task A_restore_reads_pages_and_a_broker_replaces_a_lost_one()
     {
         await using var node = await TieredNode.StartWithPagesAsync(pageSegments: 2, partitions: 1);

@@ -75,11 +75,9 @@ public sealed class LogComparisonTests
     }
 
     [Theory]
-    [InlineData(false, null, 1600)]
-    [InlineData(true, null, 1600)]
-    [InlineData(false, true, 200)]
-    [InlineData(false, false, 200)]
-    public void Ranges_grow_unless_a_region_has_an_older_version(bool comparesRecords, bool? olderIsHome, int longest)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Ranges_grow(bool comparesRecords)
     {
         var (log, sizes) = (new MemoryLog(Pairs(100)), new List<int>());
         var comparison = new LogComparison("demo.t", 0, rangeBytes: 200) { MaxRangeBytes = 1600, ComparesRecords = comparesRecords };
@@ -87,11 +85,10 @@ public sealed class LogComparisonTests
         {
             sizes.Add(request.MaxBytes);
             var reply = DigestCodec.Write(log.Digest(request));
-            reply.ReadsLongRanges &= comparison.AsksHome != olderIsHome;
             comparison.Take(DigestCodec.Read(reply));
         }
 
-        Assert.Equal((true, longest, 2L * log.Batches.Sum(batch => batch.Length)), (comparison.IsEqual, sizes.Max(), comparison.ReadBytes));
+        Assert.Equal((true, 1600, 2L * log.Batches.Sum(batch => batch.Length)), (comparison.IsEqual, sizes.Max(), comparison.ReadBytes));
     }
 
     [Fact]

@@ -159,7 +159,7 @@ public sealed class VerifyProgressTests
         {
             var read = Math.Min(request.MaxBytes, request.To - request.From);
             turn.MaxRangeBytes = (bytes - turn.ReadBytes - read) / 2;
-            turn.Take(new(0, end, request.From + read, new byte[1], read) { ReadsLongRanges = true });
+            turn.Take(new(0, end, request.From + read, new byte[1], read));
             _now += TimeSpan.FromMilliseconds(300);
         }
 

@@ -28,15 +28,11 @@ public sealed class GuardRulesTests
     }
 
     [Fact]
-    public void Both_guarantees_need_all_processes_upgraded()
+    public void A_topic_on_Apache_Kafka_can_have_both_guarantees()
     {
-        var codec = new ControlCodec();
-        var auto = new FederationCommand.SetFailover("demo", "orders", FailoverMode.Auto);
-        Assert.Equal(ControlCodec.Guarantees, codec.LevelOf(Assert.Single(_ledger.Do(auto))));
-        Assert.Equal(ControlCodec.Guarantees, codec.LevelOf(Assert.Single(new KafkaLedger().SetRpo("0"))));
+        Assert.Single(_ledger.Do(new FederationCommand.SetFailover("demo", "orders", FailoverMode.Auto)));
         var changes = new SettingChanges(new Dictionary<string, string?> { ["rpo.max"] = "0" });
-        Assert.Equal(GuardRules.NotUpgraded, KafkaRpo.WhyRefused(_ledger.Image, _ledger.Orders, changes, isUpgraded: false));
-        Assert.Null(KafkaRpo.WhyRefused(_ledger.Image, _ledger.Orders, changes, isUpgraded: true));
+        Assert.Null(KafkaRpo.WhyRefused(_ledger.Image, _ledger.Orders, changes));
     }
 
     [Fact]

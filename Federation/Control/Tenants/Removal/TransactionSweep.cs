@@ -21,13 +21,6 @@ internal static class TransactionSweep
     /// <param name="prefix">The prefix of the tenant's names on the cluster.</param>
     public static async Task RunAsync(ClusterClient calls, DnsEndPoint coordinator, string prefix, CancellationToken cancel)
     {
-        // Brokers of earlier releases have no transactions.
-        using var versions = await calls.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(coordinator, new(), maxVersion: 0, cancel).ConfigureAwait(false);
-        if (!versions.Message.ApiKeys.Exists(static api => api.ApiKey == (short)ApiKey.ListTransactions))
-        {
-            return;
-        }
-
         var open = await ListUnretiredAsync(calls, coordinator, prefix, cancel).ConfigureAwait(false);
         foreach (var id in open)
         {

@@ -13,7 +13,7 @@ namespace Tests.World;
 
 /// <summary>
 /// The current release can read everything that earlier releases stored. Each `Stored/format-N.tar.gz` is the data folder of `fed up` with two regions after a
-/// clean stop. `format-N.txt` lists what the release that wrote the folder served from it. When the stored data changes, add archives of the next format:
+/// clean stop. `format-N.txt` lists what the release that wrote the folder served from it. When a release changes the stored data, add archives of its format:
 /// set it in <see cref="A_federation_is_stored"/> and run `dotnet test --project Tests/World -c Release -- --explicit only --filter-method "*A_federation_is_stored"`.
 /// </summary>
 public sealed class StoredDataTests
@@ -25,11 +25,7 @@ public sealed class StoredDataTests
     private static readonly (string Backup, string Quorum) Copies = ("control.backup", "control-quorum");
 
     /// <summary>Only .ci/long reads these. CI reads the formats before and after them.</summary>
-    private static readonly string[] Between =
-    [
-        "format-2", "format-2-brokers", "format-3", "format-4", "format-5", "format-6", "format-7", "format-8", "format-11-clusters",
-        "format-12-clusters", "format-13-clusters", "format-14-clusters",
-    ];
+    private static readonly string[] Between = ["format-2", "format-2-brokers", "format-3"];
 
     public static IEnumerable<TheoryDataRow<string>> Formats =>
         Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stored"), "*.tar.gz")
@@ -60,12 +56,15 @@ public sealed class StoredDataTests
 
     /// <summary>These archives are from the releases themselves. The script beside them reads everything, and then writes.</summary>
     [Theory]
+    [InlineData("d0d43aa")]
     [InlineData("a2b5186")]
     [InlineData("0d9d5c4", Explicit = true)]
+    [InlineData("a166259", Explicit = true)]
     public async Task The_archive_of_a_release_gives_the_lines_that_the_release_gave(string release)
     {
         var (stored, python) = (RealParts.SharedFile($"data/stored/{release}"), RealParts.PythonWith("confluent_kafka"));
-        var options = await File.ReadAllTextAsync(Path.Combine(stored, "options"));
+        var file = Path.Combine(stored, "options");
+        var options = File.Exists(file) ? await File.ReadAllTextAsync(file) : "--set offsets.retention.minutes=50000000";
         await using var federation = new FederationProcess(["eu", "us"], options.Trim().Split(' '));
         await ExtractAsync(Path.Combine(stored, "stopped"), federation);
         await federation.StartAsync();
@@ -161,17 +160,16 @@ public sealed class StoredDataTests
         if (File.Exists(Path.Combine(folder, Copies.Backup)))
         {
             var ledger = ControlRecovery.Read(Path.Combine(folder, "control"), "eu", Clock.System);
-            string[] matching = format < 14 ? [] : ["team"];
+            string[] matching = format < 15 ? [] : ["team"];
             Assert.Equal(matching, ledger.Image.SignIns.Values.SelectMany(signIn => ledger.Image.SignInRules.Values
                 .Where(rule => rule.Claims.All(signIn.Identity.Claims.Contains)).Select(static rule => rule.Name)));
 
-            // The log has the deletions of topics. Snapshots have them from format 10 on.
-            ledger = format < 10 ? ledger with { Image = ledger.Image with { DeletedTopics = [] } } : ledger;
+            // The log has the deletions of topics. Snapshots have them from format 15 on.
+            ledger = format < 15 ? ledger with { Image = ledger.Image with { DeletedTopics = [] } } : ledger;
             Assert.Equal(TextOf(ledger), TextOf(ControlRecovery.Load(Path.Combine(folder, Copies.Backup))));
 
-            // A recovery made the quorum. From format 4 on, that reserves fencing epochs. From format 5 on, it also holds back the removal of deleted tenants' data.
-            var restored = RepairRules.AfterRestore(ledger.Image);
-            var recovered = format < 4 ? ledger : ledger with { Image = format == 4 ? restored with { Tenants = ledger.Image.Tenants } : restored };
+            // A recovery made the quorum. From format 9 on, that reserves fencing epochs and keeps the data of deleted tenants.
+            var recovered = format < 9 ? ledger : ledger with { Image = RepairRules.AfterRestore(ledger.Image) };
             Assert.Equal(TextOf(recovered), TextOf(ControlRecovery.Read(Path.Combine(folder, Copies.Quorum), "eu", Clock.System)));
         }
 

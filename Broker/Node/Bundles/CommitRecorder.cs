@@ -2,6 +2,7 @@ using Broker.Core.Bundles;
 using Broker.Core.Metadata;
 using Broker.Core.Transactions;
 using Broker.Node.Metadata;
+using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -17,8 +18,8 @@ namespace Broker.Node.Bundles;
 /// </summary>
 internal sealed partial class CommitRecorder : IAsyncDisposable
 {
-    private const int FirstPauseMs = 5;
-    private const int LongestPauseMs = 500;
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
     private const int AttemptsBeforeWarning = 30;
 
     private readonly BrokerOptions _options;
@@ -46,7 +47,7 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
     /// <param name="isAbandoned">Whether the coordinator has stopped. Then the result is NOT_COORDINATOR.</param>
     public async Task<ErrorCode> RecordAsync(TransactionMarkers markers, Func<bool> isAbandoned)
     {
-        for (var (attempt, pauseMs) = (1, FirstPauseMs); !isAbandoned(); attempt++, pauseMs = Math.Min(2 * pauseMs, LongestPauseMs))
+        for (var attempt = 1; !isAbandoned(); attempt++)
         {
             if (_bundles.Logs.WithPrefixOf(markers.TransactionalId) is not { } log)
             {
@@ -67,7 +68,7 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
                 LogDelayed(_options.Logger, markers.TransactionalId, log.Name, error);
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _options.Clock.Provider).ConfigureAwait(false);
+            await Task.Delay(Backoff.After(attempt, FirstPause, LongestPause), _options.Clock.Provider).ConfigureAwait(false);
         }
 
         return ErrorCode.NotCoordinator;

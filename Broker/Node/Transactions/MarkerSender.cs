@@ -4,6 +4,7 @@ using Broker.Core.Transactions;
 using Broker.Node.Metadata;
 using Broker.Node.Producing;
 using Kernel.Ids;
+using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -13,8 +14,8 @@ namespace Broker.Node.Transactions;
 /// <summary>Brings the markers of transactions to the leaders of their partitions, and repeats them until they are committed. One for each broker. Thread-safe.</summary>
 internal sealed partial class MarkerSender : IAsyncDisposable
 {
-    private const int FirstPauseMs = 5;
-    private const int LongestPauseMs = 500;
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
     private const int AttemptsBeforeWarning = 30;
 
     // With more partitions, the shard that calls would wait too long for the local appends.
@@ -54,7 +55,7 @@ internal sealed partial class MarkerSender : IAsyncDisposable
             markers.Producer.Id, markers.Producer.Epoch, markers.Marker.IsCommit, markers.Marker.CoordinatorEpoch, markers.TransactionVersion);
         IEnumerable<TopicPartition> missing = markers.Partitions;
         var result = ErrorCode.None;
-        for (var (attempt, pauseMs) = (1, FirstPauseMs); !_isClosed && !isAbandoned(); attempt++, pauseMs = Math.Min(2 * pauseMs, LongestPauseMs))
+        for (var attempt = 1; !_isClosed && !isAbandoned(); attempt++)
         {
             var failed = await TryAsync(write, missing, isRetry: attempt > 1, isAbandoned).ConfigureAwait(false);
             result = failed.Exists(static failure => failure.Error == ErrorCode.PolicyViolation) ? ErrorCode.PolicyViolation : result;
@@ -71,7 +72,7 @@ internal sealed partial class MarkerSender : IAsyncDisposable
 
             _metrics.CountRetries(failed.Count);
             missing = failed.ConvertAll(static failure => failure.Partition);
-            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _options.Clock.Provider).ConfigureAwait(false);
+            await Task.Delay(Backoff.After(attempt, FirstPause, LongestPause), _options.Clock.Provider).ConfigureAwait(false);
         }
 
         return ErrorCode.NotCoordinator;

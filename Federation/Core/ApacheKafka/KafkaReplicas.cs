@@ -6,6 +6,7 @@ using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel;
 using Kernel.Ids;
+using Kernel.Machines;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.ApacheKafka;
@@ -185,7 +186,7 @@ public sealed class KafkaReplicas
 
     private IEnumerable<RegionCall> Retry(string name, int failures)
     {
-        yield return new Pause(TimeSpan.FromTicks(Math.Min(LongestRetry.Ticks, FirstRetry.Ticks << Math.Min(failures, 10))));
+        yield return new Pause(Backoff.After(failures + 1, FirstRetry, LongestRetry));
         Enqueue(name, failures);
     }
 

@@ -304,7 +304,7 @@ public sealed partial class SourceMachine
     }
 
     private TimeSpan FetchLimitAfter(int failures) =>
-        TimeSpan.FromTicks(Math.Min(settings.MaxFetchLimit.Ticks, settings.FetchLimit.Ticks << Math.Min(failures, 10)));
+        Backoff.After(failures + 1, settings.FetchLimit, settings.MaxFetchLimit);
 
     private Instant JoinAt(SourceBroker broker)
     {

@@ -17,7 +17,7 @@ internal sealed class MoveWork(MoveRun run, long number)
     private volatile MoveProgress _progress = new(run.Tenant.Name, number);
     private Instant _nextAttempt;
     private Instant? _sharedBehindSince;
-    private TimeSpan _backoff = FirstBackoff;
+    private int _pausedAttempts;
 
     public MoveRun Run => run;
 
@@ -79,11 +79,8 @@ internal sealed class MoveWork(MoveRun run, long number)
     /// <param name="problem">Null if the attempt has succeeded.</param>
     public void EndAttempt(string? problem, bool hasPausedClients)
     {
-        (SwitchProblem, _nextAttempt) = (problem, _machine.Now + (hasPausedClients ? _backoff : FirstBackoff));
-        if (hasPausedClients)
-        {
-            _backoff = 2 * _backoff < LongestBackoff ? 2 * _backoff : LongestBackoff;
-        }
+        var wait = hasPausedClients ? Backoff.After(++_pausedAttempts, FirstBackoff, LongestBackoff) : FirstBackoff;
+        (SwitchProblem, _nextAttempt) = (problem, _machine.Now + wait);
     }
 
     private static long Stable(MovedTopic topic, SampledLog log) => log.Stable;

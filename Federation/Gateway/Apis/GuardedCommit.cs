@@ -20,7 +20,8 @@ internal sealed class GuardedCommit(GatewayRequest r, WriteGuard guard, string i
 {
     private const short ListOffsetsVersion = 6;
     private const long Latest = -1;
-    private const int LongestPollMs = 100;
+    private static readonly TimeSpan FirstPoll = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan LongestPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly Instant _deadline = r.Connection.Clock.Monotonic + WriteGuard.DefaultTimeout;
     private readonly List<(FederatedTopic Topic, List<int> Partitions)> _written = [];
@@ -106,14 +107,14 @@ internal sealed class GuardedCommit(GatewayRequest r, WriteGuard guard, string i
     private async Task<bool> AwaitMarkersAsync()
     {
         var clock = r.Connection.Clock;
-        for (var pauseMs = 2; clock.Monotonic < _deadline; pauseMs = Math.Min(2 * pauseMs, LongestPollMs))
+        for (var polls = 1; clock.Monotonic < _deadline; polls++)
         {
             if (await DescribeAsync().ConfigureAwait(false) is { ErrorCode: 0, TransactionState: not ("Ongoing" or "PrepareCommit") })
             {
                 return true;
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), clock.Provider).ConfigureAwait(false);
+            await Task.Delay(Backoff.After(polls, FirstPoll, LongestPoll), clock.Provider).ConfigureAwait(false);
         }
 
         return false;

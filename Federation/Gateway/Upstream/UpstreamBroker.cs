@@ -32,7 +32,7 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
     private bool _hasAnswered;
     private Instant _answeredAt;
     private bool _isDown;
-    private TimeSpan _backoff = FirstBackoff;
+    private int _failedConnects;
     private Instant _retryAt;
 
     public BrokerAddress Address => address;
@@ -249,7 +249,7 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
             }
 
             _isDown = false;
-            _backoff = FirstBackoff;
+            _failedConnects = 0;
         }
 
         options.Logger.LogInformation("broker {Node} at {Host}:{Port} can be reached again", address.NodeId, address.Host, address.Port);
@@ -271,8 +271,7 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
         {
             isNews = !_isDown;
             _isDown = true;
-            _retryAt = options.Clock.Monotonic + _backoff;
-            _backoff = TimeSpan.FromTicks(Math.Min(_backoff.Ticks * 2, LastBackoff.Ticks));
+            _retryAt = options.Clock.Monotonic + Backoff.After(++_failedConnects, FirstBackoff, LastBackoff);
         }
 
         if (isNews)

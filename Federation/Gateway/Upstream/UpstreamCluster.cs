@@ -3,6 +3,7 @@ using System.Net;
 using Federation.Core.Connections;
 using Federation.Core.Routing;
 using Hosting;
+using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -221,7 +222,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
 
     private async Task RunAsync()
     {
-        var backoff = FirstBackoff;
+        var failures = 0;
         while (!_stopping.IsCancellationRequested)
         {
             try
@@ -233,7 +234,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
                     AskMetadataAsync, static late => _ = late.Client.DisposeAsync().AsTask(), Patience, _stopping.Token).ConfigureAwait(false);
                 await using (client.ConfigureAwait(false))
                 {
-                    await WatchAsync(client, answer, () => backoff = FirstBackoff).ConfigureAwait(false);
+                    await WatchAsync(client, answer, () => failures = 0).ConfigureAwait(false);
                 }
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -252,14 +253,13 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
 
             try
             {
+                var backoff = Backoff.After(++failures, FirstBackoff, LastBackoff);
                 await Task.Delay(backoff, options.Clock.Provider, _stopping.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
                 return;
             }
-
-            backoff = TimeSpan.FromTicks(Math.Min(backoff.Ticks * 2, LastBackoff.Ticks));
         }
     }
 

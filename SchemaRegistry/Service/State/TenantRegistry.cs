@@ -18,6 +18,9 @@ namespace SchemaRegistry.Service.State;
 /// </summary>
 public sealed class TenantRegistry : IAsyncDisposable
 {
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+
     /// <summary>How often a write is tried if other writers keep winning the race (same number as Confluent's registry).</summary>
     private const int MaxAttempts = 5;
 
@@ -207,14 +210,17 @@ public sealed class TenantRegistry : IAsyncDisposable
 
     private async Task FollowAsync()
     {
-        var pause = new Backoff(_clock.Provider);
+        var failures = 0;
+        async Task PauseAsync() => await Task.Delay(Backoff.After(++failures, FirstPause, LongestPause), _clock.Provider, _stopping.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
                 await OpenAsync();
                 _readTrouble = null;
-                pause.Reset();
+                failures = 0;
                 await ReadOnAsync();
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -231,7 +237,7 @@ public sealed class TenantRegistry : IAsyncDisposable
                 _identity = default;
                 _state.Reset();
                 DropSnapshot();
-                await pause.WaitAsync(_stopping.Token);
+                await PauseAsync();
             }
             catch (Exception failure)
             {
@@ -245,7 +251,7 @@ public sealed class TenantRegistry : IAsyncDisposable
                 // A log that has come into being elsewhere has schemas, so the empty state from before is wrong.
                 _caughtUp = _identity == default && CaughtUp.IsCompleted ? new(TaskCreationOptions.RunContinuationsAsynchronously) : _caughtUp;
                 _readTrouble = trouble;
-                await pause.WaitAsync(_stopping.Token);
+                await PauseAsync();
             }
         }
     }

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using System.Text.RegularExpressions;
+using Federation.Cli.Schemas;
 using Kernel;
 using Protocol.Contracts.Control;
 
@@ -38,7 +38,7 @@ internal sealed partial class ClientProperties
     {
         try
         {
-            var properties = new ClientProperties(PropertiesText.Parse(TextOf(BytesOf(path))));
+            var properties = new ClientProperties(PropertiesText.Parse(FileText.Decode(BytesOf(path), path)));
             var body = properties.Read();
             foreach (var name in properties._values.Keys.Except(properties._used).Where(static name => name.Split('.')[0] is "ssl" or "sasl" or "security"))
             {
@@ -64,8 +64,6 @@ internal sealed partial class ClientProperties
         var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return length < bytes.Length ? bytes[..length] : throw new InvalidDataException($"{path} is larger than {Limits.MaxControlEntryBytes} bytes");
     }
-
-    private static string TextOf(byte[] bytes) => Encoding.UTF8.GetString(bytes).TrimStart('\uFEFF');
 
     /// <summary>Writes the PEM blocks with some labels again, with line breaks. Values in a properties file have lost theirs.</summary>
     public static string? Blocks(string? pem, string label)
@@ -140,7 +138,7 @@ internal sealed partial class ClientProperties
 
         if (bytes.AsSpan().IndexOf("-----BEGIN "u8) >= 0 || passwordSetting is null)
         {
-            return TextOf(bytes);
+            return FileText.Decode(bytes, path);
         }
 
         var all = X509CertificateLoader.LoadPkcs12Collection(bytes, Value(passwordSetting), X509KeyStorageFlags.Exportable);

@@ -10,7 +10,8 @@ internal static class FileText
 {
     public const int MaxMarkBytes = 4;
 
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    // A StreamReader replaces an encoding without a mark by a lenient one when it finds the mark.
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
 
     /// <summary>Longer marks first, because UTF-32's begins with UTF-16's.</summary>
     private static readonly (byte[] Mark, Encoding Encoding)[] Marks =

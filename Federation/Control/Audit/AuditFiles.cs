@@ -22,7 +22,7 @@ internal sealed class AuditFiles(string folder, int maxFiles, int maxFileBytes)
     {
         try
         {
-            var entry = JsonSerializer.Deserialize(line.StartsWith(Encoding.UTF8.Preamble) ? line[Encoding.UTF8.Preamble.Length..] : line, AccessJson.Default.AuditEntry);
+            var entry = JsonSerializer.Deserialize(Kernel.Utf8Text.WithoutMark(line), AccessJson.Default.AuditEntry);
             return entry is { Region: not null, Operator: not null, Method: not null, Path: not null, Details: not null } ? entry : null;
         }
         catch (JsonException)

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Federation.Control.Http;
@@ -35,8 +34,7 @@ internal sealed class OnboardCommands(
     /// <param name="sender">The user who has sent the message, as the message broker has verified it; null if the message names none.</param>
     public async Task<CommandAnswer> HandleAsync(byte[] body, string? sender, CancellationToken cancel)
     {
-        // Some editors and libraries begin UTF-8 with a byte order mark.
-        body = body.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? body[Encoding.UTF8.Preamble.Length..] : body;
+        body = Kernel.Utf8Text.WithoutMark(body.AsSpan()).ToArray();
         var (id, tenant) = NamesIn(body);
         var (status, error, message) = senders is not null && (sender is null || !senders.Contains(sender))
             ? (Refused, "forbidden", sender is null ? "set the message's property user_id to your RabbitMQ user" : $"the user {sender} is not in the setting events.senders")

@@ -15,14 +15,13 @@ internal static class BodyText
     /// <summary>Throws <see cref="RegistryException"/> 422 for invalid UTF-16. Invalid UTF-8 stays as it is.</summary>
     public static ReadOnlyMemory<byte> ToUtf8(ReadOnlyMemory<byte> body) => body.Span switch
     {
-        [0xEF, 0xBB, 0xBF, ..] => body[3..],
         [0xFF, 0xFE, ..] => FromUtf16(LittleEndian, body.Span[2..]),
         [0xFE, 0xFF, ..] => FromUtf16(BigEndian, body.Span[2..]),
 
         // JSON begins with an ASCII character and has no zero characters: this is UTF-16 without a byte-order mark.
         [not 0, 0, ..] => FromUtf16(LittleEndian, body.Span),
         [0, not 0, ..] => FromUtf16(BigEndian, body.Span),
-        _ => body,
+        _ => Kernel.Utf8Text.WithoutMark(body),
     };
 
     private static ReadOnlyMemory<byte> FromUtf16(UnicodeEncoding encoding, ReadOnlySpan<byte> body)

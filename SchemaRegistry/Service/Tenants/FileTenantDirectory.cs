@@ -61,8 +61,7 @@ public sealed class FileTenantDirectory : ITenantDirectory
         var directory = new FileTenantDirectory();
         try
         {
-            // Some editors on Windows start a file with a UTF-8 byte order mark.
-            using var json = JsonDocument.Parse(content.Span.StartsWith("\uFEFF"u8) ? content[3..] : content);
+            using var json = JsonDocument.Parse(Kernel.Utf8Text.WithoutMark(content));
             var tenants = new TenantsFileNode(json.RootElement, "").RequiredList("tenants");
             TenantsFileNode.ReadEach(tenants, mistakes, tenant => directory.Add(TenantEntry.Read(tenant, mistakes)));
         }

@@ -19,6 +19,33 @@ public sealed class ClusterSettingsTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    public void A_file_is_read_in_the_encoding_of_its_byte_order_mark(string encoding)
+    {
+        var path = Path.Combine(_folder, "client.properties");
+        File.WriteAllText(path, "bootstrap.servers=a:1\r\n", System.Text.Encoding.GetEncoding(encoding));
+        Assert.Equal(["a:1"], ClientProperties.Read(path, _warnings.Add).Bootstrap!);
+    }
+
+    [Fact]
+    public void An_invalid_byte_in_a_password_is_refused_with_its_line()
+    {
+        var path = Path.Combine(_folder, "client.properties");
+        File.WriteAllText(path, "bootstrap.servers=a:1\nsasl.password=p\u00E4ss", System.Text.Encoding.Latin1);
+        var refusal = Assert.Throws<CliException>(() => ClientProperties.Read(path, _warnings.Add));
+        Assert.Contains("line 2: byte 0xE4 is not UTF-8", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_streamed_file_with_a_byte_order_mark_is_as_strict()
+    {
+        using var reader = Federation.Cli.Schemas.FileText.Reader(new MemoryStream([0xEF, 0xBB, 0xBF, 0x61, 0xE4, 0x61]));
+        Assert.Throws<System.Text.DecoderFallbackException>(reader.ReadToEnd);
+    }
+
+    [Theory]
     [InlineData("sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n   username=\"fed\" \\\r\n password='a=\\\\'b;';")]
     [InlineData("# librdkafka\nsasl.mechanisms = PLAIN\nsasl.username: fed\nsasl.password a\\u003d'b;")]
     public void A_password_is_read_from_the_files_of_Java_and_of_librdkafka(string text)

@@ -222,8 +222,6 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public IReadOnlyList<Finding> Findings() => FindingSummary.WithEachTenant(Parts.SelectMany(static part => part.Findings()));
 
-    public IReadOnlyList<string> Troubles() => Finding.ToSentences(FindingSummary.Of(Findings()));
-
     /// <summary>Writes the metrics of all parts.</summary>
     public void WriteMetrics(TextWriter writer)
     {

@@ -144,10 +144,10 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     /// <summary>What its gateways know about homes in other regions.</summary>
     public GatewayReport? Gateways { get; set; }
 
-    public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
+    public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd> acknowledged, CancellationToken cancel)
     {
         Clients[node] = clients;
-        Gateways = acknowledged is null ? null : new(acknowledged, []);
+        Gateways = new(acknowledged, []);
         return Task.CompletedTask;
     }
 

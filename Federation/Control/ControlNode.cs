@@ -27,7 +27,7 @@ public sealed record ControlOutcome(FederationError Error, string? Message, Topi
 /// A region's control node: answers operators' requests about the federation and its topics, and writes their changes to the ledger. It queries all regions in
 /// parallel. Thread-safe.
 /// </summary>
-public sealed partial class ControlNode(ControlOptions options, IControlLedger ledger)
+public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
 {
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(100);
 

@@ -62,7 +62,7 @@ internal sealed record ExportFile(IReadOnlyList<ExportLine> Schemas, IReadOnlyLi
     /// <summary>The longest line. A schema has up to 1 MB, and six times that if each character is escaped, plus metadata and rules.</summary>
     private const int MaxLineChars = 16 * 1024 * 1024;
 
-    /// <summary>The encryption keys. Earlier releases refuse a file that has any.</summary>
+    /// <summary>The encryption keys.</summary>
     public IReadOnlyList<ExportedKey> Keys { get; init; } = [];
 
     public void Write(TextWriter to)

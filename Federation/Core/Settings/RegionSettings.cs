@@ -37,7 +37,7 @@ public sealed record GroupSetting(string Group, string Name, string? Value, bool
 /// <summary>A group, and the topics for which it has offsets.</summary>
 public sealed record ReadingGroup(string Name, bool HasMembers, IReadOnlyList<string> Topics);
 
-/// <summary>Asks a region for its settings. Fails if the region has an older version.</summary>
+/// <summary>Asks a region for its settings.</summary>
 internal sealed record ReadRegionSettings(RegionId Region, IReadOnlyList<string> Topics) : RegionCall.Of<RegionSettings?>
 {
     /// <summary>The result, in which no cluster has answered if the region has not.</summary>

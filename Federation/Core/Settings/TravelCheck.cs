@@ -30,7 +30,7 @@ internal enum DifferenceEffect
 
 /// <summary>
 /// The procedure that finds what would change for topics and their groups with other homes. Planned moves are refused for it, and the
-/// failover plan lists it. A region that does not answer, or has an older version, is not compared. Create one for each check. Pure.
+/// failover plan lists it. A region that does not answer is not compared. Create one for each check. Pure.
 /// </summary>
 internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(FederatedTopic Topic, RegionId To)> moves)
 {

@@ -90,7 +90,7 @@ public sealed record LogDigest(long Start, long End, long Next, ReadOnlyMemory<b
     /// <summary>The batches, if the request asks for them.</summary>
     public IReadOnlyList<BatchDigest> Batches { get; init; } = [];
 
-    /// <summary>The records, without markers. Null if the request does not ask for them, if they cannot be read, or if the region runs an older version.</summary>
+    /// <summary>The records, without markers. Null if the request does not ask for them, or if they cannot be read.</summary>
     public IReadOnlyList<RecordDigest>? Records { get; init; }
 
     /// <summary>Whether the topic's cleanup.policy has compact, if the request asks for the batches.</summary>

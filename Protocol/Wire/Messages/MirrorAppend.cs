@@ -50,7 +50,7 @@ public sealed partial class MirrorAppendRequest
 
         /// <summary>
         /// With <see cref="IsFromFork"/> and one batch: it is refused with OFFSET_OUT_OF_RANGE unless the log ends at this offset.
-        /// -1: any end. Older brokers ignore this.
+        /// -1: any end.
         /// </summary>
         [Field("0+", Tag = 1, Tagged = "0+")]
         public long ExpectedEnd { get; set; } = -1;

@@ -68,7 +68,7 @@ internal static class HomeChanges
                     From = region, To = to, Failover = isFailover, AcceptLoss = isFailover && accepts,
                     AcceptWait = !isFailover && accepts ? true : null,
                 };
-                var homes = await SendAsync(visit, move);
+                var homes = leaves ? await SendAsync(visit, move) : await SendIfAnyAsync(visit, move);
                 return leaves ? homes : Joined(homes, await ClientChanges.SendAsync(visit, ClientCalls.Follow(move), isDryRun: false));
             },
         };
@@ -86,20 +86,18 @@ internal static class HomeChanges
             Confirmation = region,
             Preview = async () =>
             {
-                var moves = await PlanAsync();
+                var moves = (await visit.Api.SendAsync(MoveCalls.Begin(move with { DryRun = true }))).Value.Moves;
                 return new Outcome($"{Show.Count(moves.Length, "topic")} would return").WithTable(
                     "Tenant|Topic|Home|Mirror", moves, static one => [one.Tenant, one.Topic, one.From, one.Reason ?? one.State]);
             },
             Run = async () =>
             {
-                var homes = await PlanAsync() is [] ? new($"No home is away from {region}") : await SendAsync(visit, move);
+                var homes = await SendIfAnyAsync(visit, move);
                 var back = ClientCalls.SetRule(new("back") { From = region });
                 return !homes.IsComplete ? homes
                     : Joined(homes, await ClientChanges.SendAsync(visit, back, isDryRun: false)) with { Next = ("Show the forks", Losses) };
             },
         };
-
-        async Task<MoveResource[]> PlanAsync() => (await visit.Api.SendAsync(MoveCalls.Begin(move with { DryRun = true }))).Value.Moves;
     }
 
     public static Change CancelMove(Visit visit)
@@ -179,6 +177,19 @@ internal static class HomeChanges
             ],
             Next = body.Failover ? ("Show the loss report", Losses) : done < list.Moves.Length ? ("Show the moves", Failover) : null,
         };
+    }
+
+    /// <summary>Applications may have to move although no home does, as after an automatic failover.</summary>
+    private static async Task<Outcome> SendIfAnyAsync(Visit visit, MoveBody body)
+    {
+        try
+        {
+            return await SendAsync(visit, body);
+        }
+        catch (ApiException e) when (e.Status == 404)
+        {
+            return new("No home has to move") { Notes = [e.Message] };
+        }
     }
 
     private static Outcome Joined(Outcome homes, Outcome clients) => homes with

@@ -32,7 +32,8 @@ public sealed class RunningRegions : IAsyncLifetime
         {
             Regions = [new("eu"), new("us")], DataFolder = _folder, PortOffset = _offset, Properties = new Dictionary<string, string> { ["group.initial.rebalance.delay.ms"] = "0" },
         };
-        _host = await FederationHost.StartAsync(new() { DataFolder = _folder, Regions = Up.UpRegions.Of(options) }, NullLoggerFactory.Instance, CancellationToken.None);
+        var federation = new FederationOptions { DataFolder = _folder, Regions = Up.UpRegions.Of(options), IsDemo = true };
+        _host = await FederationHost.StartAsync(federation, NullLoggerFactory.Instance, CancellationToken.None);
     }
 
     public async ValueTask DisposeAsync()

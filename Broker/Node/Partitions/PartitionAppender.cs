@@ -209,6 +209,10 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
                 outcome = new AppendOutcome(ErrorCode.None, verdict.BaseOffset, verdict.MaxTimestamp, Log.StartOffset);
                 after = Commits.Await(verdict.LastOffset + 1, waiter, tag, acksAll);
             }
+            else if (sender != Sender.Broker && Partition.Flusher.RefuseAtReserve(batch.Length) is { } full)
+            {
+                return full;
+            }
             else
             {
                 var baseOffset = log.NextOffset;

@@ -29,6 +29,11 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
                 return refused;
             }
 
+            if (HasRecords(batches[newFrom..]) && Partition.Flusher.RefuseAtReserve(batches.Length - newFrom) is { } full)
+            {
+                return full;
+            }
+
             // Successive batches for the same segment are written together.
             var runFrom = newFrom;
             var walk = new RecordBatchReader(batches);
@@ -151,6 +156,20 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
             replica.Machine.Restarted(offset);
             replica.Replace(Commits.End);
         }
+    }
+
+    /// <summary>Transaction markers alone are never refused for the disk's reserve, because consumers wait for them.</summary>
+    private static bool HasRecords(ReadOnlySpan<byte> batches)
+    {
+        for (var walk = new RecordBatchReader(batches); walk.MoveNext();)
+        {
+            if (!walk.Header.IsControl)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private void StoreRun(SegmentedLog log, ReadOnlySpan<byte> run, LogSettings settings, long nowMs, ref bool stored)

@@ -1,3 +1,5 @@
+using Broker.Core.Bundles;
+using Broker.Core.Replication;
 using Broker.Node.Storage;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
@@ -91,6 +93,15 @@ internal sealed class PartitionFlusher(Partition partition) : PartitionPart(part
         var again = _flushState == FlushState.RunningAndDirty;
         _flushState = again ? FlushState.Queued : FlushState.Clean;
         return new Flushed { MustEnqueue = again, Settled = Commits.Synced(end) };
+    }
+
+    /// <summary>Refuses clients' records if they would take the <see cref="DiskReserve"/>. The caller holds the lock.</summary>
+    public AppendOutcome? RefuseAtReserve(int bytes)
+    {
+        var isOfCoordinator = Topic.IsInternal || CommitLogs.IsLog(Topic.Name);
+        return !isOfCoordinator && Services.Reserve.WhyRefused(bytes, isFollower: Partition.Role == ReplicaRole.Follower) is { } why
+            ? RefusedByDisk(new IOException(why))
+            : null;
     }
 
     /// <summary>Notes that the disk refused to write. The caller holds the lock.</summary>

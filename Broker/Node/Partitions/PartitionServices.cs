@@ -19,6 +19,9 @@ internal sealed record PartitionServices(
     /// <summary>Whether the disk takes appends.</summary>
     public AppendRefusals Refusals { get; } = new(Options.LogDirectory, Options.Logger);
 
+    /// <summary>The part of the disk that clients' records do not get.</summary>
+    public DiskReserve Reserve { get; } = new(Storage, Options.LogDirectory);
+
     /// <summary>Until when the broker accepts writes for topics that need a lease.</summary>
     public BrokerLease Lease { get; } = new(Options.Clock);
 

@@ -51,7 +51,7 @@ public sealed class PartitionTable
     public int OpenFileCount => _services.OpenFiles.Count;
 
     /// <summary>Why the disk refuses appends, for example because it is full; null if it accepts them.</summary>
-    public string? RefusalReason => _services.Refusals.Reason;
+    public string? RefusalReason => _services.Refusals.Reason ?? _services.Reserve.Problem;
 
     /// <inheritdoc cref="KeptRecords.Folders"/>
     internal IEnumerable<string> KeptFolders => _services.Kept.Folders;

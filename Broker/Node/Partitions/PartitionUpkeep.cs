@@ -120,6 +120,7 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
         }
 
         services.Directory.Deletions.DeleteDue(nowMs);
+        services.Reserve.Refresh();
     }
 
     /// <summary>Whether the interval since the last time is over, or the clock was set back. If so, sets the last time to now.</summary>

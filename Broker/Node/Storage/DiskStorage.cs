@@ -42,6 +42,19 @@ public sealed class DiskStorage(StorageMetrics metrics) : IStorage
         return files;
     }
 
+    public DiskSpace? SpaceOf(string path)
+    {
+        try
+        {
+            var disk = new DriveInfo(path);
+            return disk.TotalSize is > 0 and var total ? new(total, disk.AvailableFreeSpace) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
     public IStorageFile Open(string path, bool create) => Guarded(path, () => new DiskFile(
         path,
         File.OpenHandle(path, create ? FileMode.OpenOrCreate : FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete),

@@ -47,7 +47,13 @@ public interface IStorage
 
     /// <summary>Syncs all files and folders below a folder. For many small files, this is faster than one sync for each.</summary>
     void SyncAll(string path);
+
+    /// <summary>The size of the disk with a folder, and what is left of it; null if that is not known. Does not throw.</summary>
+    DiskSpace? SpaceOf(string path) => null;
 }
+
+/// <summary>A disk's size, and the part of it that this process can still use.</summary>
+public readonly record struct DiskSpace(long TotalBytes, long FreeBytes);
 
 /// <summary>A file in a folder.</summary>
 /// <param name="Name">Without the folder.</param>

@@ -27,6 +27,9 @@ public sealed class FaultyStorage : IStorage
     /// <summary>Called before each write with the path and length; may throw, after part of the bytes were written.</summary>
     public Func<string, int, int?>? OnWrite { get; set; }
 
+    /// <summary>What the disk reports. Writes do not change it.</summary>
+    public DiskSpace? Space { get; set; }
+
     public int Syncs { get; private set; }
 
     public int Opens { get; private set; }
@@ -42,6 +45,8 @@ public sealed class FaultyStorage : IStorage
             }
         }
     }
+
+    public DiskSpace? SpaceOf(string path) => Space;
 
     /// <summary>The disk after a power cut. The old one may still be used by what is left of the process; it has no effect on the new.</summary>
     /// <param name="random">Decides what survives of what was not synced.</param>

@@ -98,11 +98,15 @@ internal static class MoveCommands
         return new Command("failover", "Moves a lost region's homes and applications. A region that still answers hands them over without loss.")
             {
                 region, cluster, To, acceptLoss, OnlyTenant, WithClients, NoClients, PlanCommand.Build(),
-            }
+            }.WithTransactionOptions()
             .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
                 parsed,
-                new MoveBody { From = parsed.GetValue(region), Cluster = parsed.GetValue(cluster), To = parsed.GetValue(To), Failover = true, AcceptLoss = parsed.GetValue(acceptLoss) },
+                new MoveBody
+                {
+                    From = parsed.GetValue(region), Cluster = parsed.GetValue(cluster), To = parsed.GetValue(To), Failover = true,
+                    AcceptLoss = parsed.GetValue(acceptLoss),
+                }.With(parsed),
                 format,
                 cancel));
     }

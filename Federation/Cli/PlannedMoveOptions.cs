@@ -3,7 +3,7 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
 
-/// <summary>The options that `fed topic move`, `fed bundle move` and `fed region drain` share.</summary>
+/// <summary>The options that `fed topic move`, `fed bundle move` and `fed region drain` share, and some with `fed failover`.</summary>
 internal static class PlannedMoveOptions
 {
     private static readonly Option<bool> AcceptWait = new("--accept-wait")
@@ -21,7 +21,14 @@ internal static class PlannedMoveOptions
 
     public static Command WithMoveOptions(this Command command)
     {
-        Array.ForEach<Option>([AcceptWait, MaxPause, Abort], command.Options.Add);
+        command.Options.Add(AcceptWait);
+        return command.WithTransactionOptions();
+    }
+
+    /// <summary>A failover of a region that still answers is a planned move.</summary>
+    public static Command WithTransactionOptions(this Command command)
+    {
+        Array.ForEach<Option>([MaxPause, Abort], command.Options.Add);
         return command;
     }
 

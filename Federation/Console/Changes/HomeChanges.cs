@@ -34,6 +34,7 @@ internal static class HomeChanges
         var accepts = isFailover
             ? form.Check("accept-loss", "Accept the loss of records", $"Needed if {region} does not answer. Records that only it has are missing until it returns with its disks.")
             : AcceptsWait(form);
+        var aborts = form.Check("abort-transactions", "Abort transactions that stay open", "Their records are lost.");
         var leaves = form.Check("no-clients", "Move only the homes", $"Applications keep using {region}. Start no consumer elsewhere.");
         var description = isFailover ? "Its homes and applications go to other regions. If it still answers, no record is lost."
             : "This moves all its homes and applications to other regions, for maintenance. No record is lost.";
@@ -41,7 +42,7 @@ internal static class HomeChanges
         {
             Command = (isFailover ? new FedCommand("failover").With("--region", region).With("--to", to).WithFlag("--accept-loss", accepts)
                 : new FedCommand("region drain", region).With("--to", to).WithFlag("--accept-wait", accepts))
-                .WithFlag("--no-clients", leaves),
+                .WithFlag("--abort-transactions", aborts).WithFlag("--no-clients", leaves),
             IsOfFederation = true,
             Confirmation = region,
             Preview = async () =>
@@ -66,7 +67,7 @@ internal static class HomeChanges
                 var move = new MoveBody
                 {
                     From = region, To = to, Failover = isFailover, AcceptLoss = isFailover && accepts,
-                    AcceptWait = !isFailover && accepts ? true : null,
+                    AcceptWait = !isFailover && accepts ? true : null, AbortTransactions = aborts ? true : null,
                 };
                 var homes = leaves ? await SendAsync(visit, move) : await SendIfAnyAsync(visit, move);
                 return leaves ? homes : Joined(homes, await ClientChanges.SendAsync(visit, ClientCalls.Follow(move), isDryRun: false));

@@ -133,7 +133,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
 
     private static TransactionWait? WaitOf(MoveBody body)
     {
-        var wait = body is { AbortTransactions: true } or { Failover: true, AcceptLoss: true } ? TransactionWait.Aborting : null;
+        var wait = body.AbortTransactions is true ? TransactionWait.Aborting : null;
         return body.MaxPauseMs is { } ms ? new(ms, Aborts: wait is not null) : wait;
     }
 

@@ -17,7 +17,7 @@ public sealed record TransactionWait(long MaxPauseMs, bool Aborts)
     /// <summary>Ends before the operator's request does, so that its answer names the transaction.</summary>
     internal static TransactionWait Default { get; } = new(15_000, Aborts: false);
 
-    /// <summary>Ends before a failover gives up the old home.</summary>
+    /// <summary>Gives short transactions the time to commit.</summary>
     internal static TransactionWait Aborting { get; } = new(750, Aborts: true);
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Federation.Core.ClusterCalls;
+using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.TenantMoves;
 using static Federation.Core.RegionControl.RegionCall;
@@ -11,6 +12,8 @@ namespace Federation.Core.Moves;
 /// </summary>
 internal sealed class MoveProcedure(RegionMachine machine, IMoveUnit unit)
 {
+    private const string OpenAdvice = "A longer --max-pause waits for it, and --abort-transactions aborts it";
+
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan RecentWrites = TimeSpan.FromSeconds(10);
 
@@ -18,8 +21,10 @@ internal sealed class MoveProcedure(RegionMachine machine, IMoveUnit unit)
 
     /// <summary>Why a move does not go on while transactions are open.</summary>
     public static string WhyOpen(string transactionalId, int count = 1) =>
-        $"the transaction of {transactionalId} stays open{(count > 1 ? $", with {count - 1} more" : "")}. "
-        + "A longer --max-pause waits for it, and --abort-transactions aborts it";
+        $"the transaction of {transactionalId} stays open{(count > 1 ? $", with {count - 1} more" : "")}. {OpenAdvice}";
+
+    /// <summary>Whether the old home has cancelled a move because a transaction stayed open.</summary>
+    public static bool IsForTransaction(RefusedMove refused) => refused.Reason.EndsWith(OpenAdvice, StringComparison.Ordinal);
 
     public IEnumerable<RegionCall> Run()
     {

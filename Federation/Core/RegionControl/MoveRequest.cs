@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
+using Federation.Core.Moves;
 using Federation.Core.Regions;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
@@ -204,13 +205,24 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     private IEnumerable<RegionCall> WaitForOldHome()
     {
         var end = _machine.Now + WaitLimit;
-        var fewest = (Steps: int.MaxValue, Records: long.MaxValue);
+        var (fewest, rounds) = ((Steps: int.MaxValue, Records: long.MaxValue), 0);
         while (_machine.Now < end)
         {
             yield return All.One(Wait(end - _machine.Now, RoundTrip.Longest(_before).Scale(FenceLimit)));
             if (_isMoving)
             {
                 yield break;
+            }
+
+            var awaitsTransactions = false;
+            yield return All.One(AskAboutTransactions(() => awaitsTransactions = true));
+
+            // If the last transaction has just ended, the old home still needs the time for its next step.
+            var roundsBefore = rounds;
+            rounds = Present().Sum(static topic => topic.Move is { AwaitedTransaction: null } move ? move.Round : 0);
+            if (awaitsTransactions || rounds > roundsBefore)
+            {
+                continue;
             }
 
             // Copying the last records can take longer than the limit for a step. If the old home were given up meanwhile, the other records would be missing.
@@ -227,6 +239,24 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         }
 
         _isMoving = true;
+    }
+
+    /// <summary>Finds out whether the old home still answers, and waits for open transactions. A failover would abort them.</summary>
+    private IEnumerable<RegionCall> AskAboutTransactions(Action isWaiting)
+    {
+        // A home that has not cancelled its move or aborted them in time is stuck.
+        var waitedMs = (_machine.Now - _began - RoundTrip.Longest(_before).Scale(2 * FenceLimit)).TotalMilliseconds;
+        var questions = Present()
+            .Where(topic => topic is { HomeId: not null, Move: { AwaitedTransaction: not null } move }
+                && waitedMs < (move.Transactions ?? TransactionWait.Default).MaxPauseMs)
+            .DistinctBy(topic => _machine.Image.PlacementOf(topic.Home, topic.Tenant.Name))
+            .Select(static topic => new ReadReplicas(topic.Home, [topic.HomeId!.Value]) { Limit = TopicOutcome.AnswerLimit, MayFail = true })
+            .ToList();
+        yield return All.Calls(questions);
+        if (questions.Exists(static question => question.Failure is null))
+        {
+            isWaiting();
+        }
     }
 
     /// <summary>Waits until all moves have ended, at most for some time.</summary>
@@ -275,13 +305,13 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield break;
         }
 
-        if (!AcceptsLoss && move.Refusal is null && topic is { Move: null, RefusedMove: not null })
+        if (move.Refusal is null && topic is { Move: null, RefusedMove: { } refused }
+            && (!AcceptsLoss || MoveProcedure.IsForTransaction(refused)))
         {
             // The home has answered, and its reason is reported.
             yield break;
         }
 
-        var awaited = _machine.Image.LedBy(topic).Select(static member => member.Move?.AwaitedTransaction).OfType<string>().ToList();
         bool? hasMirror = null;
         if (AcceptsLoss)
         {
@@ -298,12 +328,6 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         if (move.Refusal is null)
         {
             yield return new Execute(new FederationCommand.CancelMove(topic.Tenant.Name, topic.Name));
-        }
-
-        if (!AcceptsLoss && awaited is [var id, ..])
-        {
-            move.Refusal = $"{from} answers, but the transaction of {id} is open: `fed region drain {from}` waits for it";
-            yield break;
         }
 
         move.Refusal = AcceptsLoss ? $"{move.To} has no mirror of {NameOf(topic)} yet, so it cannot become its home"

@@ -20,6 +20,7 @@ public sealed class PlannedMoveTests
     private readonly Dictionary<string, string> _open = new() { ["demo.job"] = "demo.orders", ["demo.other"] = "demo.local" };
     private readonly Dictionary<RegionId, RegionOffset[]> _offsets = new() { [Eu] = [], [Us] = [] };
     private Instant _now;
+    private bool _homeAnswers = true;
 
     public PlannedMoveTests() => _ = new HomeTasks(_machine, compares: false);
 
@@ -53,6 +54,36 @@ public sealed class PlannedMoveTests
         Move(seconds: 1, TransactionWait.Aborting);
         Assert.Equal(["demo.other"], _open.Keys);
         Assert.Equal(MovePhase.Draining, _ledger.Orders.Move!.Phase);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_failover_waits_for_the_transactions_of_a_home_that_answers(bool acceptsLoss)
+    {
+        FailOver(seconds: 10, acceptsLoss);
+        Assert.Equal((Eu, "job"), (_ledger.Orders.Home, _ledger.Orders.Move?.AwaitedTransaction));
+        Assert.True(_open.Remove("demo.job"));
+        Run(seconds: 1);
+        Assert.Equal((MovePhase.Draining, false), (_ledger.Orders.Move!.Phase, _ledger.Orders.Move.IsFailover));
+    }
+
+    [Fact]
+    public void A_failover_is_refused_if_the_home_answers_and_a_transaction_stays_open()
+    {
+        var request = FailOver(seconds: 25);
+        Assert.Equal((Eu, null, 2), (_ledger.Orders.Home, _ledger.Orders.Move, _open.Count));
+        Assert.Contains("the transaction of job stays open", request.Outcomes[0].Refusal, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_failover_stops_waiting_for_transactions_when_the_home_stops_answering()
+    {
+        FailOver(seconds: 5);
+        Assert.Equal(Eu, _ledger.Orders.Home);
+        _homeAnswers = false;
+        Run(seconds: 2);
+        Assert.Equal((Us, true), (_ledger.Orders.Home, _ledger.Orders.Move!.IsFailover));
     }
 
     [Fact]
@@ -155,6 +186,14 @@ public sealed class PlannedMoveTests
         return request;
     }
 
+    private MoveRequest FailOver(int seconds, bool acceptsLoss = true)
+    {
+        var request = new MoveRequest([_ledger.Orders], "us") { IsFailover = true, AcceptsLoss = acceptsLoss };
+        _machine.Start(request.Run(_machine));
+        Run(seconds);
+        return request;
+    }
+
     /// <summary>Answers the machine's calls at once, and lets time pass.</summary>
     private void Run(int seconds)
     {
@@ -162,7 +201,8 @@ public sealed class PlannedMoveTests
         while (true)
         {
             var result = calls.TryDequeue(out var call) ? Answer(call) : null;
-            _machine.Step(new(_ledger.Image, null, call, result), new(_now, 0), outbox);
+            var failure = result as RegionFailure;
+            _machine.Step(new(_ledger.Image, null, call, failure is null ? result : null, failure), new(_now, 0), outbox);
             outbox.Effects.ToList().ForEach(calls.Enqueue);
             _calls.AddRange(outbox.Effects);
             outbox.Clear();
@@ -181,6 +221,8 @@ public sealed class PlannedMoveTests
         RegionCall.Execute execute => _ledger.Do(execute.Command),
         RegionCall.AlterHome => new AlterAnswer(ErrorCode.None, null, [5, 5], []),
         RegionCall.CountPartitions => 2,
+        RegionCall.ReadReports => new MirrorReports([]),
+        RegionCall.ReadReplicas when !_homeAnswers => new RegionFailure("eu is stopped"),
         ReadGroupOffsets read => _offsets[read.Region],
         KafkaCall<MetadataRequest, MetadataResponse> => new MetadataResponse { Brokers = [new() { Host = "broker", Port = 1 }] },
         KafkaCall<ListTransactionsRequest, ListTransactionsResponse> => new ListTransactionsResponse

@@ -15,8 +15,7 @@ public sealed class ProducerStates
 
     private readonly Dictionary<long, ProducerEntry> _entries = [];
 
-    // For each producer that was refused because of a failover: the refused batch with the lowest sequence number, and how many other batches were refused since
-    // then.
+    // For each producer that has to repeat a batch: the refused one with the lowest sequence number, and how many others were refused since.
     private readonly Dictionary<long, (short Epoch, int BaseSequence, int Others)> _returning = [];
 
     private readonly UnstableTransactions _unstable = new();
@@ -83,7 +82,7 @@ public sealed class ProducerStates
         // Under an idempotency key, another sequence number means other records, and never lost ones.
         failoverEpoch = KeyedProducerIds.Has(batch.ProducerId) ? 0 : failoverEpoch;
 
-        // A producer without remembered batches may begin at any sequence: its earlier batches may have been deleted (KIP-360).
+        // A producer without remembered batches may begin at any sequence (KIP-360). CheckFirst decides when.
         if (!_entries.TryGetValue(batch.ProducerId, out var entry))
         {
             return batch.Epoch < ProducerEntry.NoEpoch ? Refuse(ErrorCode.InvalidProducerEpoch, $"producer {batch.ProducerId} cannot have the epoch {batch.Epoch}")
@@ -126,6 +125,26 @@ public sealed class ProducerStates
 
         // Without a gap, no earlier batch can be missing. So one refusal is enough, whichever batch it was.
         return isReturning && !_returning.ContainsKey(batch.ProducerId) ? CheckReturning(batch, failoverEpoch) : ProducerVerdict.Append;
+    }
+
+    /// <summary>
+    /// Call this last for a producer's batch. If the producer is unknown and the sequence is above 0, its earlier batches were deleted, or
+    /// another broker has refused them, or this one before it was the leader (KAFKA-19880). They could never follow this batch. So it is
+    /// refused until the producer repeats it, which a producer does only when it has no earlier batch left.
+    /// </summary>
+    /// <param name="isLogUnwritten">The log has never had records. Then the error is that of Apache Kafka, and not a retriable one.</param>
+    public ProducerVerdict CheckFirst(in ProducerBatch batch, bool isLogUnwritten)
+    {
+        // A keyed producer has only one batch, and a gateway sends only the first batch of an alias until it is stored.
+        var isOfGateway = KeyedProducerIds.Has(batch.ProducerId) || AliasProducerIds.Has(batch.ProducerId);
+        if (batch.BaseSequence <= 0 || isOfGateway || _entries.ContainsKey(batch.ProducerId) || IsRepeated(batch))
+        {
+            return ProducerVerdict.Append;
+        }
+
+        var error = isLogUnwritten && !batch.IsTransactional ? ErrorCode.OutOfOrderSequenceNumber : ErrorCode.NotLeaderOrFollower;
+        var why = $"producer {batch.ProducerId} is unknown, and has to send its batches up to sequence {batch.BaseSequence} again";
+        return Refuse(error, why) with { IsLogUnwritten = error == ErrorCode.OutOfOrderSequenceNumber };
     }
 
     /// <summary>Whether a marker is appended or refused: INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED. A repeated marker is appended again.</summary>
@@ -389,10 +408,18 @@ public sealed class ProducerStates
             (_skippedSince, _skipped) = (failoverEpoch, 0);
         }
 
+        return IsRepeated(batch) ? ProducerVerdict.Append : Refuse(
+            ErrorCode.NotLeaderOrFollower,
+            $"the topic's home has changed in a failover: producer {batch.ProducerId} has to send the batch with sequence {batch.BaseSequence} again");
+    }
+
+    /// <summary>Whether a batch is the lowest refused one of its producer. Otherwise the caller has to refuse it.</summary>
+    private bool IsRepeated(in ProducerBatch batch)
+    {
         var isKnown = _returning.TryGetValue(batch.ProducerId, out var first) && first.Epoch == batch.Epoch;
         if (isKnown && first.BaseSequence == batch.BaseSequence)
         {
-            return ProducerVerdict.Append;
+            return true;
         }
 
         if (isKnown && first.Others < MaxOthersRefused && !IsBefore(batch.BaseSequence, first.BaseSequence))
@@ -410,9 +437,7 @@ public sealed class ProducerStates
             _returning[batch.ProducerId] = (batch.Epoch, batch.BaseSequence, 0);
         }
 
-        return Refuse(
-            ErrorCode.NotLeaderOrFollower,
-            $"the topic's home has changed in a failover: producer {batch.ProducerId} has to send the batch with sequence {batch.BaseSequence} again");
+        return false;
     }
 
     private void OpenTransaction(in ProducerBatch batch, ProducerEntry entry, long baseOffset)

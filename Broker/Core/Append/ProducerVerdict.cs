@@ -15,6 +15,9 @@ public readonly record struct ProducerVerdict(
     /// <summary>The batch is next in its producer's sequence.</summary>
     public static ProducerVerdict Append => new(ErrorCode.None);
 
+    /// <summary>The batch is out of order because the log has never had records.</summary>
+    public bool IsLogUnwritten { get; init; }
+
     /// <summary>The batch is to be appended.</summary>
     public bool IsAppend => Error == ErrorCode.None && !IsDuplicate;
 }

@@ -199,11 +199,17 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
                 verdict = Partition.Transactions.CheckVerified(producer, verified);
             }
 
+            if (sender == Sender.Producer && producer is { HasProducerId: true, BaseSequence: > 0 } && verdict.IsAppend)
+            {
+                verdict = Log.EnsureProducers(settings).CheckFirst(producer, isLogUnwritten: log.NextOffset == 0);
+            }
+
             if (!verdict.IsAppend)
             {
                 if (!verdict.IsDuplicate)
                 {
-                    return new AppendOutcome(verdict.Error, LogStartOffset: Log.StartOffset, ErrorMessage: verdict.Message);
+                    var start = verdict.IsLogUnwritten ? Sequences.StartOfUnwrittenLog : Log.StartOffset;
+                    return new AppendOutcome(verdict.Error, LogStartOffset: start, ErrorMessage: verdict.Message);
                 }
 
                 outcome = new AppendOutcome(ErrorCode.None, verdict.BaseOffset, verdict.MaxTimestamp, Log.StartOffset);

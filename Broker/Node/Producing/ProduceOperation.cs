@@ -429,7 +429,8 @@ internal sealed class ProduceOperation(
 
         var form = RefusalForm.Of(outcome.Error, part.Records.Span, outcome.RecordErrors is { Count: > 0 });
         part.Error = outcome.Error;
-        part.LogStartOffset = form.HasLogStartOffset ? partition.LogStartOffset : -1;
+        var start = outcome.Error == ErrorCode.OutOfOrderSequenceNumber ? outcome.LogStartOffset : partition.LogStartOffset;
+        part.LogStartOffset = form.HasLogStartOffset ? start : -1;
         part.ErrorMessage = form.HasMessage ? outcome.ErrorMessage : null;
         part.RecordErrors = outcome.RecordErrors;
         return true;

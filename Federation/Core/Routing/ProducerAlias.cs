@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Kernel.Ids;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Records;
 
@@ -7,7 +8,7 @@ namespace Federation.Core.Routing;
 
 /// <summary>
 /// Another producer id, under which a producer continues in a partition that lacks some of its batches because they went to another region's topic. A partition accepts
-/// any sequence number from an id that it does not know. All gateways try a producer's aliases in the same order, so they find the one that the partition knows, and it
+/// any sequence number from an alias that it does not know. All gateways try a producer's aliases in the same order, so they find the one that the partition knows, and it
 /// still recognizes retries. See docs/decisions/0009-active-active.md. Immutable.
 /// </summary>
 /// <param name="Number">1 for the first alias.</param>
@@ -16,9 +17,6 @@ internal sealed record ProducerAlias((long Id, short Epoch) Producer, int Number
 {
     /// <summary>Limits the attempts with a cluster that accepts no alias.</summary>
     public const int MaxNumber = 32;
-
-    /// <summary>The highest bits are 011, which no id of a broker or of <see cref="Tenancy.TenantProducerIds"/> has.</summary>
-    private const long Format = 0b011L << 61;
 
     public long Id { get; } = IdOf(Producer.Id, Number);
 
@@ -40,6 +38,6 @@ internal sealed record ProducerAlias((long Id, short Epoch) Producer, int Number
         Span<byte> input = stackalloc byte[sizeof(long) + sizeof(int)];
         BinaryPrimitives.WriteInt64BigEndian(input, producerId);
         BinaryPrimitives.WriteInt32BigEndian(input[sizeof(long)..], number);
-        return Format | (BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(input)) >>> 3);
+        return AliasProducerIds.Of(BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(input)));
     }
 }

@@ -5,6 +5,7 @@ using Federation.Gateway.Upstream;
 using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 using Topic = Protocol.Wire.Messages.ProduceRequest.TopicProduceData;
 using TopicAnswer = Protocol.Wire.Messages.ProduceResponse.TopicProduceResponse;
 
@@ -175,6 +176,14 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
                 {
                     partition.ErrorCode = (short)ErrorCode.NotLeaderOrFollower;
                     partition.ErrorMessage = "the topic's home is moving to another region";
+                }
+
+                // The topic may have been created again, or the earlier batches are in another region's topic. librdkafka would stop for
+                // good, and an alias would let a later connection store a batch again under the producer's own id.
+                if (partition.LogStartOffset == Sequences.StartOfUnwrittenLog)
+                {
+                    (partition.ErrorCode, partition.LogStartOffset) = ((short)ErrorCode.NotLeaderOrFollower, -1);
+                    partition.ErrorMessage = "the partition has none of the producer's earlier batches: send them again in their order";
                 }
 
                 // The batches before this one may be at a new home that this gateway does not know. Some clients stop for good after OUT_OF_ORDER_SEQUENCE_NUMBER. With

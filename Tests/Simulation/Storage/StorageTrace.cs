@@ -172,6 +172,9 @@ internal sealed class StorageTrace : ICommitWaiter
         var outcome = _isFollower
             ? _log.AppendFetched(batch, _epoch, _end, _highWatermark, leaderLogStart: 0, this, (int)end)
             : _log.Append(batch, ProduceVersion, this, (int)end);
+
+        // The log has forgotten the producer with its records.
+        outcome = !_isFollower && outcome.Error == ErrorCode.NotLeaderOrFollower ? _log.Append(batch, ProduceVersion, this, (int)end) : outcome;
         _failure ??= outcome.Error == ErrorCode.None ? null : new IOException($"an append was refused: {outcome.Error} {outcome.ErrorMessage}");
         _end = end;
     }

@@ -14,7 +14,7 @@ public class DescribeProducersApiTests
         await using var node = new DataNode();
         var topic = node.Topic("t", 2);
         await node.ProduceAsync(topic, 0, Batch(7, 0, 0, 3, 1000));
-        await node.ProduceAsync(topic, 0, Batch(9, 2, 5, 1, 2000));
+        await node.ProduceAsync(topic, 0, Batch(9, 2, 0, 6, 1995));
         await node.ProduceAsync(topic, 0, Batch(7, 0, 3, 2, 3000));
         await node.ProduceAsync(topic, 0, DataNode.Batch());
         var partitions = await Ask(node, "t", 0, 1);

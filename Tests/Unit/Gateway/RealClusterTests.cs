@@ -18,6 +18,23 @@ public sealed class RealClusterTests(RealClusterTests.Region region) : IClassFix
     private const string Java = "apache-kafka-java";
     private static readonly int[] Partitions = [0, 1, 2, 3, 4, 5];
 
+    /// <summary>librdkafka would end after the broker's OUT_OF_ORDER_SEQUENCE_NUMBER, for example if its topic was created again.</summary>
+    [Fact]
+    public async Task A_batch_that_would_be_the_first_of_its_partition_with_a_later_sequence_has_to_be_repeated()
+    {
+        await using var client = await ConnectAsync();
+        await CreateAsync(client, new() { Name = "unwritten", NumPartitions = 1, ReplicationFactor = 3 });
+        var errors = new List<ErrorCode>();
+        await Wait.UntilAsync(async () =>
+        {
+            var produce = PassingTests.Produce(0, PartitionWorld.Batch(producerId: 5, sequence: 40), topic: "unwritten");
+            errors.Add((ErrorCode)(await Door.CallAsync<ProduceResponse>(client, 7, produce)).Responses[0].PartitionResponses[0].ErrorCode);
+            return errors[^1] == ErrorCode.None;
+        });
+        Assert.Contains(ErrorCode.NotLeaderOrFollower, errors);
+        Assert.DoesNotContain(ErrorCode.OutOfOrderSequenceNumber, errors);
+    }
+
     [Fact]
     public async Task An_answer_names_each_topic_once_although_several_brokers_lead_its_partitions()
     {

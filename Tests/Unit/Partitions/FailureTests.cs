@@ -280,7 +280,7 @@ public class FailureTests
         await using var again = new PartitionWorld(world.Disk.Kill(), topicId: Guid.NewGuid());
         again.Table.CompleteOpening();
         Assert.Equal(0, again.Partition.LogEndOffset);
-        Assert.Equal(0, (await again.AppendAsync(PartitionWorld.Batch(producerId: 1, sequence: 3))).BaseOffset);
+        Assert.Equal(0, (await again.AppendRepeatedAsync(PartitionWorld.Batch(producerId: 1, sequence: 3))).BaseOffset);
         Assert.Equal(!wasRemoved, again.Disk.Files.Any(file => file.Contains("-stray", StringComparison.Ordinal)));
     }
 

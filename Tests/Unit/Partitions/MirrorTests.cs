@@ -213,7 +213,7 @@ public class MirrorTests
     public async Task A_home_appends_what_only_a_former_home_had()
     {
         await using var world = new PartitionWorld();
-        await world.AppendAsync(PartitionWorld.Batch(3, producerId: 8, sequence: 20));
+        await world.AppendRepeatedAsync(PartitionWorld.Batch(3, producerId: 8, sequence: 20));
         byte[] fork = [.. PartitionWorld.Batch(2, producerId: 8, sequence: 18, baseOffset: 5), .. PartitionWorld.Batch(3, producerId: 8, sequence: 20, baseOffset: 7)];
         var waiter = new PartitionWorld.Committed();
         Assert.Equal(ErrorCode.FencedLeaderEpoch, world.Partition.AppendFork(fork, fencingEpoch: 1, waiter, 0, out _).Error);

@@ -85,6 +85,13 @@ internal sealed class PartitionWorld : IAsyncDisposable
     /// <summary>Appends and waits for the commit.</summary>
     public Task<AppendOutcome> AppendAsync(byte[] batch) => AppendAsync(Partition, batch);
 
+    /// <summary>The same for an unknown producer's batch with a sequence above 0, which has to be sent twice.</summary>
+    public async Task<AppendOutcome> AppendRepeatedAsync(byte[] batch)
+    {
+        Assert.NotEqual(ErrorCode.None, (await AppendAsync(batch)).Error);
+        return await AppendAsync(batch);
+    }
+
     public static async Task<AppendOutcome> AppendAsync(Partition partition, byte[] batch)
     {
         var waiter = new Committed();

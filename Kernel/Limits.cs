@@ -371,6 +371,12 @@ public static class Limits
     /// </summary>
     public const int MaxProducersPerPartition = 100_000;
 
+    /// <summary>Pairs of a producer and a partition whose sequences move with a topic to Apache Kafka. The latest writers count.</summary>
+    public const int MaxMovedSequencesPerTopic = 10_000;
+
+    /// <summary>Such pairs in all moves to Apache Kafka that follow each other within 15 minutes.</summary>
+    public const int MaxMovedSequences = 250_000;
+
     /// <summary>Open transactions in one partition. They are never forgotten, so a producer that would open another one gets a retriable error.</summary>
     public const int MaxOpenTransactionsPerPartition = 10_000;
 

@@ -38,10 +38,10 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         Func<Task>[] steps =
         [
             MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveBundleAsync, ManageTopicsOfClientsAsync, DiscardForkAsync,
-            MoveUnderLoadAsync, NoticeOtherWritersAsync, FailOverAsync,
+            MoveQueueToKafkaAsync, MoveUnderLoadAsync, NoticeOtherWritersAsync, FailOverAsync,
         ];
         var failures = new List<string>();
-        steps = [.. TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..5], LoseNoAcknowledgedRecordAsync];
+        steps = [.. TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..6], LoseNoAcknowledgedRecordAsync];
         foreach (var step in steps.Where(static one => one.Method.Name == (Environment.GetEnvironmentVariable("STEP") ?? one.Method.Name)))
         {
             var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
@@ -247,7 +247,6 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
 
         var adopted = await FedAsync("topic", "create", "plain,compacted", "--adopt", "--home", "eu", "--mirror", "us,ap");
         Assert.Contains("fed: us: Apache Kafka gets the same committed records at the same offsets", adopted.Errors, StringComparison.Ordinal);
-        Assert.Contains("fed: us: Apache Kafka does not get the start offsets of share groups", adopted.Errors, StringComparison.Ordinal);
         Assert.True(adopted.Errors.Contains("2 adopted", StringComparison.Ordinal), $"{adopted}");
         var adopting = FedAsync("topic", "create", "ledger", "--adopt", "--home", "eu", "--mirror", "us,ap");
         await Wait.UntilClientSeesAsync(() => Read(_us.Bootstrap, "demo.ledger").Count == 20, () => "the committed records do not arrive");
@@ -299,6 +298,27 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         await Wait.UntilAsync(async () => (await second.GetAsync($"/schemas/ids/{id}")).StartsWith("200", StringComparison.Ordinal), () => "us lacks the schema");
 
         RegistryCalls Registry(string region) => new(new($"http://{_regions[region][1].Address(ListenerKind.Registry)}"));
+    }
+
+    /// <summary>A share group has 20 records waiting, and their producer has not got the acknowledgement.</summary>
+    private async Task MoveQueueToKafkaAsync()
+    {
+        await _regions.FedAsync("ap", "topic", "create", "jobs", "--partitions", $"{Partitions}", "--home", "ap", "--mirror", "us");
+        QueueClient before = new(_regions.Gateway("ap"), "jobs"), after = new(_regions.Gateway("us"), "jobs");
+        var producer = await before.InitProducerAsync();
+        await before.WriteAsync(producer, sequence: 0, records: 5);
+        await before.WriteAsync(producer, sequence: 5, records: 20);
+        foreach (var offset in (long[])[25, 5])
+        {
+            await before.SetStartOffsetAsync(offset);
+            await Wait.UntilAsync(async () => await after.ReadStartOffsetAsync() == offset, () => $"Kafka lacks the start offset {offset}");
+        }
+
+        await _regions.FedAsync("ap", "topic", "move", "jobs", "--to", "us");
+        await before.WriteAsync(producer, sequence: 5, records: 20);
+        await after.WriteAsync(producer, sequence: 5, records: 20);
+        Assert.Equal(25, await after.WriteAsync(producer, sequence: 25, records: 1));
+        Assert.Equal(5, await after.FirstDeliveredAsync());
     }
 
     /// <summary>From Kafka to Kafka, to Federation's broker, and back to Kafka. The applications see no error, and no record is lost or stored twice.</summary>

@@ -15,7 +15,7 @@ public sealed class ProducerStates
 
     private readonly Dictionary<long, ProducerEntry> _entries = [];
 
-    // For each producer that has to repeat a batch: the refused one with the lowest sequence number, and how many others were refused since.
+    // For each producer that has to repeat a batch: the refused one with the lowest sequence, and how many were refused since.
     private readonly Dictionary<long, (short Epoch, int BaseSequence, int Others)> _returning = [];
 
     private readonly UnstableTransactions _unstable = new();

@@ -193,7 +193,7 @@ internal sealed class WriteQueue(string topic, KeyedProducer? keyed = null)
             {
                 // For a repeated batch, brokers return the latest time of its first attempt.
                 var timestampMs = write.Records[index].TimestampMs ?? (answer.LogAppendTimeMs >= 0 ? answer.LogAppendTimeMs : write.TimestampMs);
-                write.Report(index, new(lane.Partition, offset++, timestampMs, null));
+                write.Report(index, new(lane.Partition, offset < 0 ? -1 : offset++, timestampMs, null));
             }
         }
 

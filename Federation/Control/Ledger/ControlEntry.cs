@@ -46,6 +46,7 @@ internal static class ControlEntry
         ("events", typeof(FederationRecord.OfEvents)),
         ("leaseRenewed", typeof(FederationRecord.LeaseRenewed)),
         ("tenantsUsed", typeof(FederationRecord.TenantsUsed)),
+        ("sequencesNoted", typeof(FederationRecord.SequencesNoted)),
         ("recordsSkipped", typeof(FederationRecord.RecordsSkipped)),
         ("clusterLostData", typeof(FederationRecord.ClusterLostData)),
         ("removal", typeof(FederationRecord.OfRemoval)),
@@ -168,6 +169,7 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.OfEvents))]
 [JsonSerializable(typeof(FederationRecord.LeaseRenewed))]
 [JsonSerializable(typeof(FederationRecord.TenantsUsed))]
+[JsonSerializable(typeof(FederationRecord.SequencesNoted))]
 [JsonSerializable(typeof(FederationRecord.RecordsSkipped))]
 [JsonSerializable(typeof(FederationRecord.ClusterLostData))]
 [JsonSerializable(typeof(FederationRecord.OfRemoval))]

@@ -12,11 +12,9 @@ namespace Federation.Control.Moves;
 /// <summary>Says which guarantees a change would lack, because a region has the topic on Apache Kafka. Commands print that before they act. Keeps no state.</summary>
 internal static class KafkaDifferences
 {
-    private static readonly Guarantee[] OfMirror =
-        [Guarantee.EqualBytes, Guarantee.FencingAtBroker, Guarantee.Forks, Guarantee.ShareGroupOffsets];
-
-    private static readonly Guarantee[] OfMove = [Guarantee.FencingAtBroker, Guarantee.ProducerSequences];
-    private static readonly Guarantee[] OfFailover = [.. OfMove, Guarantee.Forks];
+    private static readonly Guarantee[] OfMirror = [Guarantee.EqualBytes, Guarantee.FencingAtBroker, Guarantee.Forks];
+    private static readonly Guarantee[] OfMove = [Guarantee.FencingAtBroker];
+    private static readonly Guarantee[] OfFailover = [.. OfMove, Guarantee.ProducerSequences, Guarantee.Forks];
 
     /// <summary>For new mirrors of a tenant in some regions. Those that do not answer are left out.</summary>
     public static async Task<string[]> OfMirrorsAsync(TenantId tenant, IEnumerable<IRegionPeer> regions, CancellationToken cancel)

@@ -14,8 +14,7 @@ internal static class FollowCheck
     /// <param name="listeners">Those of that region; null if they are not known.</param>
     public static List<string> ObstaclesOf(FederationImage image, ClientApplication client, RegionId to, IReadOnlyList<string>? listeners)
     {
-        var topics = client.ReadTopics.Union(client.WrittenTopics).Select(name => WhyStays(image, client.Tenant, name, to))
-            .Concat(ShareGroupCheck.WithoutOffsets(image, client, to));
+        var topics = client.ReadTopics.Union(client.WrittenTopics).Select(name => WhyStays(image, client.Tenant, name, to));
         var ids = client.TransactionalIds.Where(id => image.BundleOfId(client.Tenant, id) is null)
             .Select(static id => $"transactional id {id} is in no bundle");
         var missing = client.Listeners.Except(listeners ?? client.Listeners).Select(name => $"{to} has no listener {name}");

@@ -6,13 +6,9 @@ using Protocol.Wire.Records;
 
 namespace Federation.Core.Clients;
 
-/// <summary>Finds out where an application's share groups would skip or drop records in another region. Pure.</summary>
+/// <summary>Finds out where an application's share groups would drop records in another region. Pure.</summary>
 internal static class ShareGroupCheck
 {
-    public static IEnumerable<string> WithoutOffsets(FederationImage image, ClientApplication client, RegionId to) =>
-        client.ReadTopics.Any(name => image.TopicReadAs(client.Tenant, name)?.IsOnKafka(to) == true)
-            ? client.ShareGroups.Select(group => $"Apache Kafka in {to} gets no start offsets of share group {group}") : [];
-
     /// <summary>The groups whose rejected records would be dropped, or would only wait. A broker writes dead letters to homes.</summary>
     /// <param name="settingsOf">Returns null for a region that has not answered.</param>
     public static IEnumerable<(bool IsObstacle, string Text)> OfDeadLetters(

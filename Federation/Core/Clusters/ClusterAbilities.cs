@@ -12,7 +12,6 @@ public enum Guarantee
     BoundedLoss,
     AutomaticFailover,
     ProducerSequences,
-    ShareGroupOffsets,
 }
 
 /// <summary>
@@ -30,8 +29,8 @@ public sealed class ClusterAbilities
         [Guarantee.Forks] = "Apache Kafka cannot truncate a log, so a region with records that the home lacks follows again only after `fed moves discard`",
         [Guarantee.ConsistentCut] = "with Apache Kafka, a bundle's failover is not atomic: the new home may have parts of its last "
             + "transactions, and its groups may repeat or skip their input. Planned moves are exact",
-        [Guarantee.ProducerSequences] = "Apache Kafka does not get producers' sequences, so a batch whose acknowledgement was lost during a move may be stored twice",
-        [Guarantee.ShareGroupOffsets] = "Apache Kafka does not get the start offsets of share groups, so reset them before they read there",
+        [Guarantee.ProducerSequences] = "Apache Kafka does not get producers' sequences, so if the old home does not "
+            + "answer, a batch that it has stored without an acknowledgement may be stored twice",
     });
 
     private readonly Dictionary<Guarantee, string> _missing;

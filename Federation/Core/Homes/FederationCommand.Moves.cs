@@ -75,6 +75,9 @@ public abstract partial record FederationCommand
     public sealed record AwaitTransaction(string Tenant, string Name, long FencingEpoch, int Round, string? TransactionalId)
         : OfMove(Tenant, Name);
 
+    /// <summary>Stores the sequences of topics that move to Apache Kafka. Without topics, it only removes those that have ended.</summary>
+    public sealed record NoteSequences(IReadOnlyList<ApacheKafka.TopicSequences> Topics) : FederationCommand;
+
     /// <summary>The new home's replica has reached the old home's end offsets in all partitions.</summary>
     public sealed record NoteDrained(string Tenant, string Name, RegionId Region, long FencingEpoch) : OfMove(Tenant, Name);
 

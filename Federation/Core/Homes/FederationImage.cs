@@ -88,6 +88,9 @@ public sealed record FederationImage
     /// <summary>The tenants that move between the clusters of a region, or have done so, by region/tenant.</summary>
     public ImmutableSortedDictionary<string, TenantMoves.MovedTenant> MovedTenants { get; init; } = ImmutableSortedDictionary.Create<string, TenantMoves.MovedTenant>(StringComparer.Ordinal);
 
+    /// <summary>The producers' sequences in the topics that have lately moved to Apache Kafka. The image of one cluster has all.</summary>
+    public ApacheKafka.FormerSequences FormerSequences { get; init; } = ApacheKafka.FormerSequences.None;
+
     /// <summary>The copies of shared topics on their readers' clusters, by cluster/topic. The image of one cluster has all.</summary>
     public ImmutableSortedDictionary<string, SharedCopy> SharedCopies { get; init; } =
         ImmutableSortedDictionary.Create<string, SharedCopy>(StringComparer.Ordinal);

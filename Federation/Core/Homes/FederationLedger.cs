@@ -63,7 +63,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
                 or FederationCommand.NoteCluster or FederationCommand.OfTenantMoveStep or FederationCommand.AdvanceDrill
-                or FederationCommand.ConfirmKey
+                or FederationCommand.NoteSequences or FederationCommand.ConfirmKey
             || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;
@@ -89,6 +89,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         _ when MoveConflicts.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
         _ when Clients.ClientRules.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
         _ when MirrorPolicy.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
+        FederationCommand.NoteSequences note => ApacheKafka.SequenceRules.Decide(Image, note, now),
         FederationCommand.NoteSharedCopy note => SharedCopyRules.Decide(Image, note),
         FederationCommand.OfTenantMove move => TenantMoveRules.Decide(Image, move, now),
         FederationCommand.JoinRegion join => Join(join),
@@ -174,6 +175,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.TenantsUsed used => UseRules.Apply(image, used),
             FederationRecord.ReplicaRejoined back => ApacheKafka.ReplacedReplicas.AfterRejoin(image, MoveRules.Apply(image, back), back),
             FederationRecord.OfMove move => MoveRules.Apply(image, move),
+            FederationRecord.SequencesNoted noted => ApacheKafka.SequenceRules.Apply(image, noted),
             FederationRecord.RecordsSkipped skipped => SkippedRules.Apply(image, skipped),
             FederationRecord.OfActiveActive topic => ActiveActiveRules.Apply(image, topic),
             FederationRecord.BundleSet set => BundleRules.Apply(image, set),

@@ -37,6 +37,13 @@ public abstract partial record FederationRecord
         public TransactionWait? Transactions { get; init; }
     }
 
+    /// <summary>Changes <see cref="FederationImage.FormerSequences"/>.</summary>
+    /// <param name="ReplacesAll">The earlier ones have ended.</param>
+    public sealed record SequencesNoted(IReadOnlyList<ApacheKafka.TopicSequences> Topics, bool ReplacesAll) : FederationRecord
+    {
+        internal override bool NeedsSafeDefaults => true;
+    }
+
     /// <summary>Sets <see cref="TopicMove.AwaitedTransaction"/>.</summary>
     public sealed record TransactionAwaited(string Tenant, string Name, string? TransactionalId) : OfMove(Tenant, Name);
 

@@ -78,6 +78,11 @@ internal sealed class HomeUnit(
         }
 
         yield return All.One(TieredTopics.MayHaveRemoteRecords(topic) ? CheckBucket() : []);
+        if (topic.KafkaReplicaIn(Move.To) is { } target && !topic.IsCommitLog)
+        {
+            yield return All.One(ApacheKafka.SequenceRules.Store(machine, new() { [topic.ClusterName] = target.TopicId }));
+        }
+
         yield return All.One(Report());
     }
 

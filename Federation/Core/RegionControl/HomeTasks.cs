@@ -30,6 +30,7 @@ public sealed class HomeTasks
     {
         (_machine, _compares, _return, _transactions) = (machine, compares, new(machine), new(machine));
         machine.Repeat(Watch, RetryAfter);
+        machine.Repeat(() => ApacheKafka.SequenceRules.RemoveEnded(machine), RetryAfter);
     }
 
     /// <summary>The problem that blocks a topic's task, by the topic's name on the clusters. Thread-safe.</summary>

@@ -250,7 +250,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             .Where(topic => topic is { HomeId: not null, Move: { AwaitedTransaction: not null } move }
                 && waitedMs < (move.Transactions ?? TransactionWait.Default).MaxPauseMs)
             .DistinctBy(topic => _machine.Image.PlacementOf(topic.Home, topic.Tenant.Name))
-            .Select(static topic => new ReadReplicas(topic.Home, [topic.HomeId!.Value]) { Limit = TopicOutcome.AnswerLimit, MayFail = true })
+            .Select(static one => new ReadReplicas(one.Home, [one.HomeId!.Value]) { Limit = TopicOutcome.AnswerLimit, MayFail = true })
             .ToList();
         yield return All.Calls(questions);
         if (questions.Exists(static question => question.Failure is null))

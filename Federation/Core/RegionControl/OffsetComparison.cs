@@ -130,7 +130,6 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
     private Dictionary<(string, TopicPartition), RegionOffset> Index(IReadOnlyList<RegionOffset> offsets) =>
         offsets.Where(IsCompared).DistinctBy(KeyOf).ToDictionary(KeyOf);
 
-    /// <summary>Apache Kafka gets no start offsets of share groups.</summary>
     private bool IsCompared(RegionOffset offset) => offset.Offset >= 0 && Includes(offset.Group) && (offset.Reader ?? Tenant) == Tenant
-        && _topics.TryGetValue(offset.Partition.Topic, out var topic) && !(offset.IsShare && topic.IsOnKafka(to));
+        && _topics.ContainsKey(offset.Partition.Topic);
 }

@@ -51,7 +51,7 @@ internal sealed class GroupCopies(MoveRun run)
     /// <param name="result">Gets the last reading of the source.</param>
     public IEnumerable<RegionCall> AwaitMirror(IReadOnlyList<GroupSample> source, Action<IReadOnlyList<GroupSample>> result)
     {
-        // Apache Kafka gets no start offsets from a mirror.
+        // Apache Kafka keeps no times with the start offsets of share groups, so the move can set these itself.
         bool IsAwaited(GroupSample group, TopicPartition partition) => IsMirrored(partition) && IsCopied(group, partition)
             && !(group.Type == GroupType.Share && run.IsToKafka);
 

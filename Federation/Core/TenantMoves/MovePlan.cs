@@ -271,7 +271,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     private void Explain(ClusterKind source, ClusterKind target, int ids)
     {
         var abilities = ClusterAbilities.Of(target);
-        _notes.AddRange(new[] { Guarantee.EqualBytes, Guarantee.ProducerSequences }.Select(abilities.WhyNot).OfType<string>());
+        _notes.AddRange(abilities.WhyNot(Guarantee.EqualBytes) is { } rebuilt ? [rebuilt] : []);
         Note(target == ClusterKind.ApacheKafka,
             "Apache Kafka gives new copies new ids, and consumers no longer notice by leader epochs that a log was truncated");
         Note(target == ClusterKind.ApacheKafka,

@@ -79,7 +79,11 @@ public sealed record TransactionSample(string Id, string State, long ProducerId,
 }
 
 /// <param name="LastMs">The timestamp of its last record.</param>
-public sealed record ProducerSample(string Topic, long ProducerId, long LastMs);
+public sealed record ProducerSample(string Topic, long ProducerId, long LastMs)
+{
+    /// <summary>Its last record in one of the topic's partitions; null if that is not known.</summary>
+    public ApacheKafka.LastSequence? Last { get; init; }
+}
 
 /// <summary>A topic that <see cref="TenantCall.TryTopics"/> asks about.</summary>
 public sealed record TriedTopic(string Name, int Partitions, IReadOnlyDictionary<string, string> Settings);

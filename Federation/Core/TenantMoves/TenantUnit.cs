@@ -166,7 +166,20 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
         result(new(written, hasGroups && IsSameLayout(before.Source, now.Source) && WhyUnequal(now.Source, now.Target) is null));
     }
 
-    public IEnumerable<RegionCall> Switch() => [run.GoTo(Switching, ReadPause, NotesOf(_last, Ids))];
+    public IEnumerable<RegionCall> Switch()
+    {
+        if (run.IsToKafka)
+        {
+            var written = _last.Source.Topics.Keys.Where(name => !run.Move.Topics[name].IsMirror);
+            var ids = written.ToDictionary(static name => name, name => _last.Target.Topics[name].Id);
+
+            // A hosted cluster may not describe its producers, and a tenant must be able to leave it.
+            var mayFail = run.Move.SourceKind == ClusterKind.ApacheKafka;
+            yield return All.One(ApacheKafka.SequenceRules.Store(run.Machine, ids, run.From)) with { MayFail = mayFail };
+        }
+
+        yield return run.GoTo(Switching, ReadPause, NotesOf(_last, Ids));
+    }
 
     public IEnumerable<RegionCall> Promote() => new TenantPromotion(run, work.Topics).Run();
 

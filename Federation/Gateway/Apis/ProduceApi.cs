@@ -40,7 +40,8 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     /// </summary>
     protected override bool Knows(GatewayRequest r, ProduceRequest request) =>
         base.Knows(r, request) && NextStep(r, request) is null && FirstLookUps(r, request) is null && (!NeedsNames(r, request) || KnowsNames(r, request))
-        && GuardedWrites.FetchLeases(r, request) is null && (!TopicPolicies.Exist(r) || ProducedRecords.TryCheck(r, request));
+        && GuardedWrites.FetchLeases(r, request) is null && (!TopicPolicies.Exist(r) || ProducedRecords.TryCheck(r, request))
+        && RepeatedBatches.Knows(r, request);
 
     protected override async ValueTask LookUpAsync(GatewayRequest r, ProduceRequest request)
     {
@@ -61,6 +62,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
             await step.ConfigureAwait(false);
         }
 
+        await RepeatedBatches.LookUpAsync(r, request).ConfigureAwait(false);
         await (GuardedWrites.FetchLeases(r, request) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
@@ -83,7 +85,9 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         var refused = base.TakeRefused(r, request);
         refused = KafkaHomeWrites.TakeFenced(r, request) is { } fenced ? [.. refused ?? [], .. fenced] : refused;
         refused = GuardedWrites.TakeRefused(r, request) is { } guarded ? [.. refused ?? [], .. guarded] : refused;
-        return (TopicPolicies.Exist(r) || HasRefusedProducer(r, request)) && TopicPolicies.TakeRefused(r, request) is { } others ? [.. refused ?? [], .. others] : refused;
+        var mayBreakRules = TopicPolicies.Exist(r) || HasRefusedProducer(r, request);
+        refused = mayBreakRules && TopicPolicies.TakeRefused(r, request) is { } others ? [.. refused ?? [], .. others] : refused;
+        return RepeatedBatches.Take(r, request) is { } repeated ? [.. refused ?? [], .. repeated] : refused;
     }
 
     protected override List<Topic> Topics(ProduceRequest request) => request.TopicData;
@@ -244,7 +248,8 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         return false;
     }
 
-    private static bool NeedsNames(GatewayRequest r, ProduceRequest request) => TopicPolicies.Exist(r) || (request.TransactionalId is not null && BundleRoutes.Exist(r));
+    private static bool NeedsNames(GatewayRequest r, ProduceRequest request) =>
+        TopicPolicies.Exist(r) || RepeatedBatches.MayExist(r) || (request.TransactionalId is not null && BundleRoutes.Exist(r));
 
     private static bool KnowsNames(GatewayRequest r, ProduceRequest request) => request.TopicData.TrueForAll(topic => r.KnowsName(topic.TopicId));
 

@@ -149,6 +149,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>The request in <see cref="TenantConnection.Writes"/>; null if it is not Produce.</summary>
     public ProduceOrder.Request? Written { get; init; }
 
+    /// <summary>The cluster's ids of the topics that <see cref="Apis.RepeatedBatches"/> has asked for; null without an answer.</summary>
+    public List<Guid>? PresentTopicIds { get; set; }
+
     /// <summary>The record batches that were sent to brokers.</summary>
     public List<SentBatch> SentBatches => field ??= new(capacity: 1);
 

@@ -12,7 +12,7 @@ namespace Federation.Mirror.Groups;
 
 /// <summary>
 /// Stores other regions' commits in Apache Kafka with OffsetCommit. Kafka does not say when a stored offset was committed, so this reads its __consumer_offsets in the
-/// background. <see cref="ImportedCommits"/> decides. The start offsets of share groups are not stored.
+/// background. <see cref="ImportedCommits"/> decides. Share groups go to <see cref="KafkaStartOffsetsImport"/>.
 /// </summary>
 internal sealed class KafkaOffsetsImport : IOffsetsDestination
 {
@@ -33,6 +33,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     private readonly PendingCommits _pending;
     private readonly Lock _gate = new();
     private readonly OffsetsPoll _poll;
+    private readonly KafkaStartOffsetsImport _startOffsets;
     private readonly CancellationTokenSource _stop = new();
     private readonly OffsetsLog _log;
     private readonly Task _reading;
@@ -44,7 +45,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     public KafkaOffsetsImport(MirrorOptions options, ClusterClient cluster, PendingCommits pending)
     {
         (_options, _cluster, _pending, _log) = (options, cluster, pending, new(options.Cluster, ClientId));
-        _poll = new(cluster, options, new());
+        (_poll, _startOffsets) = (new(cluster, options, new()), new(options, cluster));
         _reading = Task.Run(ReadAsync);
     }
 
@@ -56,7 +57,6 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
     public async Task ImportAsync(Func<GroupCommit, bool> canImport)
     {
-        _pending.Remove(static commit => commit.IsShare);
         var (image, unreached) = (_options.View.Image, new List<GroupCommit>());
         if (IsPolling && !await TryPollAsync(image).ConfigureAwait(false))
         {
@@ -75,7 +75,9 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
                     var ends = await ReadEndsAsync(image, groups.SelectMany(static group => group)).ConfigureAwait(false);
                     for (; done < groups.Count; done++)
                     {
-                        unreached.AddRange(await ImportAsync(groups[done], ends).ConfigureAwait(false));
+                        var (name, kinds) = (groups[done].Key, groups[done].ToLookup(static commit => commit.IsShare));
+                        unreached.AddRange(await ImportAsync(name, kinds[false], ends).ConfigureAwait(false));
+                        unreached.AddRange(await _startOffsets.ImportAsync(name, [.. kinds[true]], ends).ConfigureAwait(false));
                     }
                 }
                 finally
@@ -141,7 +143,8 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
         (_stored, _isCurrent) = (new(), true);
         _poll.Commits.ToCompare.ToList().ForEach(_stored.Note);
-        _pending.Remove(commit => _poll.Commits.IsOutdated(commit, image.Topics.GetValueOrDefault(commit.Topic)?.Home == _options.Region));
+        _pending.Remove(commit => !commit.IsShare
+            && _poll.Commits.IsOutdated(commit, image.Topics.GetValueOrDefault(commit.Topic)?.Home == _options.Region));
         return true;
     }
 
@@ -182,7 +185,8 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     }
 
     /// <summary>Returns the commits that stay pending.</summary>
-    private async Task<IEnumerable<GroupCommit>> ImportAsync(IGrouping<string, GroupCommit> group, Dictionary<(string, int), long> ends)
+    private async Task<IEnumerable<GroupCommit>> ImportAsync(
+        string group, IEnumerable<GroupCommit> commits, Dictionary<(string, int), long> ends)
     {
         List<(GroupCommit Commit, GroupCommit? Store, bool IsPending)> decided;
         bool changesOffsets;
@@ -190,7 +194,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
         {
             decided =
             [
-                .. from commit in @group
+                .. from commit in commits
                    where !_stored.IsOvertaken(commit, CommitRules.HighestReplaced(commit, _options.View.Image, _options.Region))
                    let end = ends.GetValueOrDefault((commit.Topic, commit.Partition), -1)
                    let decision = _stored.Decide(_options.FirstArrivals.Note(commit), end)
@@ -199,10 +203,10 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
             changesOffsets = decided.Exists(one => _stored.ChangesOffset(one.Store));
         }
 
-        var error = await CommitAsync(group.Key, [.. decided.Select(static one => one.Store).OfType<GroupCommit>()]).ConfigureAwait(false);
+        var error = await CommitAsync(group, [.. decided.Select(static one => one.Store).OfType<GroupCommit>()]).ConfigureAwait(false);
         if (error == ErrorCode.UnknownMemberId && changesOffsets)
         {
-            _options.OffsetProblems.ReportMembers(group.Key, $"{_cluster.Cluster}", _options.Clock.Monotonic);
+            _options.OffsetProblems.ReportMembers(group, $"{_cluster.Cluster}", _options.Clock.Monotonic);
         }
 
         decided.FindAll(one => error == ErrorCode.None && !one.IsPending).ForEach(one => _options.FirstArrivals.Forget(one.Commit));
@@ -212,7 +216,7 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
 
             // Here, it is a share group.
             ErrorCode.GroupIdNotFound => [],
-            _ => group,
+            _ => commits,
         };
     }
 

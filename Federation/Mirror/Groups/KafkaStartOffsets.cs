@@ -10,7 +10,8 @@ namespace Federation.Mirror.Groups;
 
 /// <summary>
 /// Asks Apache Kafka for the start offsets of its share groups. Unlike our brokers, it does not store them in __consumer_offsets, and does not say when they were stored. One
-/// that is seen to change gets the present time. Owned by one stream, whose committed offsets never wait for it.
+/// that is seen to change gets the present time, unless it has risen in a group without members: a link may have stored that one.
+/// Owned by one stream, whose committed offsets never wait for it.
 /// </summary>
 internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId, Clock clock) : IAsyncDisposable
 {
@@ -19,7 +20,7 @@ internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId,
 
     private readonly ClusterClient _client = new(cluster, clientId, limit: ClusterConnection.QueryLimit);
     private Dictionary<(string Group, string Topic, int Partition), long> _seen = [];
-    private Task<List<GroupCommit>[]>? _asking;
+    private Task<List<(GroupCommit Commit, bool HasMembers)>[]>? _asking;
     private Instant _askAt;
     private volatile bool _isOurs;
 
@@ -31,11 +32,12 @@ internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId,
         {
             var (before, found) = (_seen, asked.GetAwaiter().GetResult().SelectMany(static commits => commits));
             (_seen, _asking, _askAt) = ([], null, clock.Monotonic + Interval);
-            foreach (var commit in found.Where(commit => _seen.TryAdd((commit.Group, commit.Topic, commit.Partition), commit.Offset)))
+            foreach (var (commit, hasMembers) in found.Where(one => _seen.TryAdd(KeyOf(one.Commit), one.Commit.Offset)))
             {
-                if (!before.TryGetValue((commit.Group, commit.Topic, commit.Partition), out var offset) || offset != commit.Offset)
+                if (!before.TryGetValue(KeyOf(commit), out var offset) || offset != commit.Offset)
                 {
-                    changed.Add(commit with { CommittedMs = before.ContainsKey((commit.Group, commit.Topic, commit.Partition)) ? clock.WallMs : -1 });
+                    var isNew = before.ContainsKey(KeyOf(commit)) && (hasMembers || commit.Offset < offset);
+                    changed.Add(commit with { CommittedMs = isNew ? clock.WallMs : -1 });
                 }
             }
         }
@@ -50,8 +52,10 @@ internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId,
 
     public ValueTask DisposeAsync() => _client.DisposeAsync();
 
+    private static (string, string, int) KeyOf(GroupCommit commit) => (commit.Group, commit.Topic, commit.Partition);
+
     /// <summary>The offsets of the groups that a broker coordinates; none if it does not answer.</summary>
-    private async Task<List<GroupCommit>> AskAsync(ClusterConnection broker)
+    private async Task<List<(GroupCommit Commit, bool HasMembers)>> AskAsync(ClusterConnection broker)
     {
         try
         {
@@ -73,8 +77,16 @@ internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId,
 
             using var described = await broker.CallAsync<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>(
                 new() { Groups = listed.Message.Groups.ConvertAll(static group => new DescribeShareGroupOffsetsRequest.AskedGroup { GroupId = group.GroupId, Topics = null }) }).ConfigureAwait(false);
-            return [.. described.Message.Groups.SelectMany(static group => group.Topics.SelectMany(topic => topic.Partitions.Where(static p => p is { ErrorCode: 0, StartOffset: >= 0 })
-                .Select(p => new GroupCommit(group.GroupId, topic.TopicName, p.PartitionIndex, p.StartOffset, -1, "", -1) { TopicId = topic.TopicId, IsShare = true })))];
+            var empty = listed.Message.Groups.Where(static one => one.GroupState == "Empty").Select(static one => one.GroupId).ToHashSet();
+            return
+            [
+                .. from one in described.Message.Groups
+                   from topic in one.Topics
+                   from p in topic.Partitions
+                   where p is { ErrorCode: 0, StartOffset: >= 0 }
+                   let commit = new GroupCommit(one.GroupId, topic.TopicName, p.PartitionIndex, p.StartOffset, -1, "", -1)
+                   select (commit with { TopicId = topic.TopicId, IsShare = true }, !empty.Contains(one.GroupId)),
+            ];
         }
         catch (Exception e) when (BrokerFailure.Is(e))
         {

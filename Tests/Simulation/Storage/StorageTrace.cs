@@ -174,7 +174,8 @@ internal sealed class StorageTrace : ICommitWaiter
             : _log.Append(batch, ProduceVersion, this, (int)end);
 
         // The log has forgotten the producer with its records.
-        outcome = !_isFollower && outcome.Error == ErrorCode.NotLeaderOrFollower ? _log.Append(batch, ProduceVersion, this, (int)end) : outcome;
+        var mustRepeat = !_isFollower && outcome.Error == ErrorCode.NotLeaderOrFollower;
+        outcome = mustRepeat ? _log.Append(batch, ProduceVersion, this, (int)end) : outcome;
         _failure ??= outcome.Error == ErrorCode.None ? null : new IOException($"an append was refused: {outcome.Error} {outcome.ErrorMessage}");
         _end = end;
     }

@@ -82,6 +82,26 @@ public sealed class MovesFromKafkaTests
         Assert.Equal("demo.app-job", Assert.Single(_fenced));
     }
 
+    [Theory]
+    [InlineData(ErrorCode.None, "us")]
+    [InlineData(ErrorCode.NotLeaderOrFollower, "eu")]
+    public void Apache_Kafka_becomes_the_home_only_when_the_ledger_has_the_producers_sequences(ErrorCode described, string home)
+    {
+        PutOnKafka(Us);
+        _producers.Topics.Add(new() { Name = "demo.orders", Partitions = [new() { ErrorCode = (short)described }] });
+        _producers.Topics[0].Partitions[0].ActiveProducers.AddRange(new[] { 1L << 61, GapMarkers.RecordsProducerId }.Select(static id =>
+            new DescribeProducersResponse.TopicResponse.PartitionResponse.ProducerState
+            {
+                ProducerId = id, LastSequence = 4, CoordinatorEpoch = -1, CurrentTxnStartOffset = -1,
+            }));
+        _ledger.Do(new MoveTopic("demo", "orders", "us"));
+        Run(Eu, Us);
+        Assert.Equal(home, _ledger.Orders.Home.Name);
+        Assert.Equal(
+            home == "us" ? [new LastSequence(0, 1L << 61, 0, 4)] : [],
+            _ledger.Image.FormerSequences.Of("demo.orders", nowMs: 0)?.Producers ?? []);
+    }
+
     [Fact]
     public void A_bundle_without_a_cut_gets_no_promise_that_needs_one()
     {

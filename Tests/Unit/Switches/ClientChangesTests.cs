@@ -419,11 +419,9 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
-    public void A_share_group_goes_only_where_it_has_its_offsets_and_a_dead_letter_topic()
+    public void A_share_group_goes_only_where_it_has_a_dead_letter_topic()
     {
         _clients[0] = new("eu", _clients[0].Client with { ShareGroups = ["g"] });
-        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { KafkaReplicas = [new(Ap, Guid.NewGuid(), false)] });
-        Assert.Contains("gets no start offsets", Ask(new ClientWish.Switch(null, "eu", "ap")).Refusal!.Message, StringComparison.Ordinal);
         _behind = "setting";
         Assert.Contains("has no dead-letter topic in us", Ask(ToUs).Refusal!.Message, StringComparison.Ordinal);
         _behind = null;

@@ -14,6 +14,7 @@ internal sealed class RecordChecks(World world, Round round)
         var (inForks, uncommitted) = (await ReadForksAsync(), await TopicLogs.ReadAsync(world, isCommitted: false));
         foreach (var write in world.History.Writes.Where(write => write.IsOwed && !logs.Replaces(write)))
         {
+            write.Offset ??= logs[write].FirstOrDefault()?.Offset;
             if (logs[write].Any(stored => stored.Offset == write.Offset))
             {
                 continue;

@@ -64,7 +64,10 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
             9,
             static (ProduceResponse answer) => answer.Responses[0].PartitionResponses[0].ErrorCode,
             retries: () => write.WasRetried = true);
-        (write.Offset, write.AcknowledgedMs) = (answer.Responses[0].PartitionResponses[0].BaseOffset, World.NowMs);
+
+        // After a move to Apache Kafka, gateways acknowledge a repeated batch without its offset.
+        var offset = answer.Responses[0].PartitionResponses[0].BaseOffset;
+        (write.Offset, write.AcknowledgedMs) = (offset < 0 ? null : offset, World.NowMs);
         Story.Detail($"{client.Region} acknowledges {write}");
     }
 

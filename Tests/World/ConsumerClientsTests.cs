@@ -36,7 +36,7 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
         const string Name = "kafka";
         await using var federation = new TestFederation(RegionPlan.On("eu", RealParts.KafkaCluster()), RegionPlan.Single("us"));
         await federation.StartAsync();
-        var tenant = await federation.NewTenantAsync();
+        var tenant = await federation.NewTenantAsync("eu");
         await tenant.FedAsync("eu", "topic", "create", Name, "--partitions", "3", "--home", "eu", "--mirror", "us");
         await ReadAsync(tenant, Name);
 
@@ -49,6 +49,7 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
     {
         const string Name = "tools";
         await Tenant.FedAsync("eu", "topic", "create", Name, "--partitions", "3", "--home", "eu");
+        await ParkInAsync(Name, $"{Name}-queue");
         await ReadAsync(Tenant, Name);
         var config = await Tenant.JavaPropertiesAsync("eu");
 

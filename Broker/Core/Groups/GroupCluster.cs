@@ -29,6 +29,10 @@ public sealed class GroupCluster(ClusterImage image, StaticBrokerConfigs configs
     public string Setting(string groupId, string name)
         => image.Configs.GetValueOrDefault(new ConfigResource(ConfigResourceType.Group, groupId))?.GetValueOrDefault(name) ?? Broker.DefaultOf(GroupConfigs.Find(name)!) ?? "";
 
-    /// <summary>The same for a whole number.</summary>
+    /// <summary>Whether the group has a value of its own for a setting.</summary>
+    internal bool IsSet(string groupId, string name) =>
+        image.Configs.GetValueOrDefault(new ConfigResource(ConfigResourceType.Group, groupId))?.ContainsKey(name) == true;
+
+    /// <summary>A group's effective setting that is a whole number.</summary>
     public int Number(string groupId, string name) => int.Parse(Setting(groupId, name), CultureInfo.InvariantCulture);
 }

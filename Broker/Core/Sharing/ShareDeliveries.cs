@@ -118,12 +118,11 @@ internal sealed class ShareDeliveries(RecordWindow window)
         : stretch.State == RecordState.Abandoned && stretch.Deliveries + 2 == settings.DeliveryLimit ? SmallPortion
         : int.MaxValue;
 
-    /// <summary>Without a dead-letter topic, records that will not be delivered again are dropped, as in Kafka.</summary>
     private static Stretch End(Stretch stretch, RecordState state, ShareSettings settings)
     {
         var deliveries = (short)(stretch.Deliveries + 1);
         var ended = new Stretch(stretch.First, stretch.Last, state != RecordState.Rejected && deliveries >= settings.DeliveryLimit ? RecordState.Exhausted : state, deliveries);
-        return ended.AwaitsDeadLetter && settings.DeadLetterTopic.Length == 0 ? ended.AsDone() : ended;
+        return settings.Drops(ended.State) ? ended.AsDone() : ended;
     }
 
     private static void Add(List<AcquiredRecords> acquired, AcquiredRecords next)

@@ -51,7 +51,7 @@ public sealed class SharePartition(long firstOffset, ShareSettings settings)
     /// <summary>Whether nothing is lost if the host drops the partition now.</summary>
     public bool IsIdle => Failure != ErrorCode.None
         || _deliveries is null
-        || (_calling is null && _stored == _revision && !_hasTurn && !_deliveries.Window.Stretches.Any(static stretch => stretch.Lock is not null || stretch.AwaitsDeadLetter));
+        || (_calling is null && _stored == _revision && !_hasTurn && !_deliveries.Window.Stretches.Any(IsInProgress));
 
     /// <summary>The offset after the last record that was delivered; -1 until the state is read.</summary>
     public long End => _deliveries?.Window.End ?? -1;
@@ -217,6 +217,10 @@ public sealed class SharePartition(long firstOffset, ShareSettings settings)
 
     private static ShareEffect.Answer NotHeld(long request) => new(
         request, ErrorCode.InvalidRecordState, "The member does not hold these records. Their lock has expired, or it never had one. They may be delivered again.");
+
+    /// <summary>Without a dead-letter topic, a stored record may wait for ever, also after its group was deleted.</summary>
+    private bool IsInProgress(Stretch stretch) =>
+        stretch.Lock is not null || (stretch.AwaitsDeadLetter && Settings.DeadLetterTopic.Length > 0);
 
     private RecordLock LockFor(string member, Now now) => new(member, now.Monotonic + TimeSpan.FromMilliseconds(Settings.LockMs));
 

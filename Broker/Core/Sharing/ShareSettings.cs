@@ -28,6 +28,9 @@ public sealed record ShareSettings
     /// <summary>The dead-letter topic; empty for none.</summary>
     public string DeadLetterTopic { get; init; } = "";
 
+    /// <summary>The group has chosen to drop records at the delivery limit, with an empty name for its dead-letter topic.</summary>
+    public bool DropsAtLimit { get; init; }
+
     /// <summary>Whether dead letters have the key, value and headers of their records.</summary>
     public bool CopiesRecords { get; init; } = true;
 
@@ -43,8 +46,16 @@ public sealed record ShareSettings
         ReadsCommitted = cluster.Setting(groupId, "share.isolation.level") == "read_committed",
         StartsBackMs = cluster.Setting(groupId, "share.auto.offset.reset") is var reset && reset == "earliest" ? long.MaxValue : OffsetResetDuration.Read(reset) ?? 0,
         DeadLetterTopic = cluster.Setting(groupId, DeadLetter.TopicSetting),
+        DropsAtLimit = cluster.IsSet(groupId, DeadLetter.TopicSetting) && cluster.Setting(groupId, DeadLetter.TopicSetting).Length == 0,
         CopiesRecords = cluster.Setting(groupId, DeadLetter.CopySetting) == "true",
     };
+
+    /// <summary>
+    /// Whether a record is done without a dead letter. A member gives a record up by rejecting it. But a record also reaches the limit
+    /// when members crash or their database is down, so it waits unless the group has chosen otherwise.
+    /// </summary>
+    public bool Drops(RecordState state) =>
+        DeadLetterTopic.Length == 0 && (state == RecordState.Rejected || (state == RecordState.Exhausted && DropsAtLimit));
 }
 
 /// <summary>Bugs that tests switch on, to show that the simulator finds them. Production code never sets one.</summary>

@@ -6,6 +6,7 @@ using Broker.Node.Partitions;
 using Protocol.Transport.Files;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 
 namespace Broker.Node.Sharing;
 
@@ -43,8 +44,10 @@ internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore meta
         var (image, name, isHeld) = (metadata.Image, settings.DeadLetterTopic, tenant.IsHeld);
         if (name.Length == 0)
         {
-            // The group has given up its dead-letter topic since.
-            return new(runs);
+            List<RecordRun> dropped = [.. runs.Where(run => settings.Drops(run.State))];
+            return dropped.Count > 0 ? new(dropped) : new([], Problem:
+                $"Offset {runs[0].First} in partition {source.Index} has reached the delivery limit, and the group has no "
+                + $"dead-letter topic. Name one in its setting {DeadLetter.TopicSetting}, or an empty one to drop such records.");
         }
 
         var why = DeadLetterTopics.WhyUnusable(image, name, tenant.Prefix)

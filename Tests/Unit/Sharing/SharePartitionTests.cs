@@ -73,6 +73,23 @@ public class SharePartitionTests
         Assert.Equal([new(0, 0, RecordState.Exhausted, 2)], Assert.Single(_effects.OfType<ShareEffect.Park>()).Runs);
     }
 
+    [Fact]
+    public void Without_a_dead_letter_topic_a_rejected_record_is_done_and_one_at_the_delivery_limit_waits()
+    {
+        _partition.Settings = new() { DeliveryLimit = 2 };
+        Acquire("a");
+        Acknowledge("a", 0, 0, AcknowledgeType.Reject);
+        Acknowledge("a", 1, 1, AcknowledgeType.Release);
+        Acknowledge("a", 2, 9, AcknowledgeType.Accept);
+        Assert.Equal([new(1, 1, 2)], Acquire("a"));
+        Acknowledge("a", 1, 1, AcknowledgeType.Release);
+        Assert.Equal(1, _storedStart);
+        Assert.Empty(Acquire("a"));
+
+        // The record is stored as it waits, so the partition need not stay in memory for a group that has left.
+        Assert.True(_partition.IsIdle);
+    }
+
     /// <summary>The first try may only make the partition ask its coordinator.</summary>
     private List<AcquiredRecords> Acquire(string member)
     {

@@ -100,10 +100,14 @@ internal static class DeadLetterCommands
         var (topic, positions) = (TopicArgument(), new Argument<string[]>("position") { Description = "PARTITION:OFFSET of each dead letter", Arity = ArgumentArity.ZeroOrMore });
         var all = new Option<bool>("--all") { Description = "All dead letters, or those that --group and --from choose" };
         var to = new Option<string?>("--to") { Description = "Write to this topic (default: the one that each dead letter comes from)" };
+        var origins = new Option<string[]>("--origin")
+        {
+            Description = "A topic to which dead letters may return, besides the one after which their topic is named; repeatable",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show where the records would be written" };
         var replay = new Command("replay", "Writes dead letters to their topics again, where all groups read them. The dead letters stay")
         {
-            topic, positions, Tenant, Region, all, Group, From, to, dryRun, Reason,
+            topic, positions, Tenant, Region, all, Group, From, to, origins, dryRun, Reason,
         };
         return replay.Does(async (client, parsed, format, cancel) =>
         {
@@ -121,7 +125,10 @@ internal static class DeadLetterCommands
             }
 
             // A dry run of all requests comes first, so that a dead letter that cannot be replayed stops the command before it has written any.
-            var body = new ReplayBody([.. chosen], parsed.GetValue(to), DryRun: true);
+            var body = new ReplayBody([.. chosen], parsed.GetValue(to), DryRun: true)
+            {
+                Origins = parsed.GetValue(origins) is [_, ..] named ? named : null,
+            };
             var result = await SendAsync(client, parsed, name, body, cancel).ConfigureAwait(false);
             result = parsed.GetValue(dryRun) ? result : await SendAsync(client, parsed, name, body with { DryRun = false }, cancel)
                 .ConfigureAwait(false);

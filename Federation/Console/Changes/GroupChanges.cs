@@ -84,6 +84,8 @@ internal static class GroupChanges
         var (tenant, topic, region) = (visit.Need("tenant"), visit.Need("topic"), visit["region"]);
         var words = Choice.Split(form.Required("letters", "Dead letters", "Each as PARTITION:OFFSET, separated by spaces.", "0:0 0:1"));
         var to = form.Text("to", "Topic to write to", "Empty: the topic that each dead letter comes from.");
+        var origins = form.Words(
+            "origin", "Expected origins", "Topics to which they may return, besides the one after which their topic is named.", "orders");
         var reason = visit.User is { Records: "with-reason" }
             ? form.Text("reason", "Reason", "Needed if you name a topic. The tenant sees it in its audit log.")
             : null;
@@ -97,14 +99,14 @@ internal static class GroupChanges
         return new($"Replay from {topic}", "This writes dead letters to a topic again. All groups of that topic read them, and they stay in the dead-letter topic.", "Replay", back)
         {
             Command = new FedCommand("dlq replay", [topic, .. words]).With("--tenant", tenant).With("--to", to).With("--region", region)
-                .With("--reason", reason),
+                .WithEach("--origin", origins).With("--reason", reason),
             Preview = () => SendAsync(isDryRun: true),
             Run = () => SendAsync(isDryRun: false),
         };
 
         async Task<Outcome> SendAsync(bool isDryRun)
         {
-            var call = DeadLetterCalls.Replay(topic, tenant, new(positions, to, isDryRun), region, reason);
+            var call = DeadLetterCalls.Replay(topic, tenant, new(positions, to, isDryRun) { Origins = origins }, region, reason);
             var result = (await visit.Api.SendAsync(call)).Value;
             return OutcomeOf($"{(isDryRun ? "this would replay" : "Replayed")} {Show.Count(result.Records.Length, "dead letter")}", [], result.Failure is { } why ? [why] : []) with
             {

@@ -15,6 +15,8 @@ namespace Federation.Control.DeadLetters;
 /// <param name="letters">The dead-letter topic.</param>
 internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, FoundTopic letters, Access.SelfService rules)
 {
+    private static readonly string[] Suffixes = [".dlq", "-dlq", "-dlt", ".DLT"];
+
     private readonly DeadLetterTopics _reader = new(regions);
     private readonly Dictionary<string, FoundTopic> _topics = new(StringComparer.Ordinal);
 
@@ -36,6 +38,13 @@ internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, Foun
             if (topic.Grant is not null)
             {
                 throw RefusedException.Forbidden($"{name} is a shared topic, which {tenant} can only read; name another one with --to");
+            }
+
+            // Every client that may write a dead letter chooses its headers, and the record is written with the operator's rights.
+            if (body.To is null && !IsNamedAfter(name) && body.Origins?.Contains(name) != true)
+            {
+                throw RefusedException.Conflict($"the headers of {letters.Name}:{position} say that it comes from {name}, but any client "
+                    + $"that may write to {letters.Name} can claim that. If you expect it, add --origin {name}");
             }
 
             var record = await OriginalAsync(position, letter, origin, cancel).ConfigureAwait(false);
@@ -65,6 +74,9 @@ internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, Foun
 
         return new([.. done]);
     }
+
+    private bool IsNamedAfter(string topic) =>
+        letters.Name == DeadLetter.TopicPrefix + topic || Array.Exists(Suffixes, suffix => letters.Name == topic + suffix);
 
     /// <summary>A federated topic in its home; any other one in the region of the dead letters, or else in the only region that has it.</summary>
     private async Task<FoundTopic> FindAsync(string name, CancellationToken cancel)

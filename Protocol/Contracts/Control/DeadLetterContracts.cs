@@ -44,7 +44,11 @@ public sealed record DeadLetterContent(DeadLetterResource DeadLetter, byte[]? Ke
 
 /// <summary>Body of `POST /v1/dead-letters/TOPIC/replay`.</summary>
 /// <param name="To">The topic to write to. Absent: the one that each dead letter comes from.</param>
-public sealed record ReplayBody(DeadLetterPosition[]? Positions, string? To = null, bool DryRun = false);
+public sealed record ReplayBody(DeadLetterPosition[]? Positions, string? To = null, bool DryRun = false)
+{
+    /// <summary>Topics to which dead letters may return, besides the one after which their topic is named.</summary>
+    public string[]? Origins { get; init; }
+}
 
 /// <summary>A dead letter that was written to a topic again.</summary>
 /// <param name="Offset">Its new offset; absent in a dry run.</param>

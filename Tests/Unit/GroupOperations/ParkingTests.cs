@@ -124,6 +124,18 @@ public sealed class ParkingTests(RunningRegions regions)
         Assert.Contains("value v0", await regions.RowsAsync("dlq show source 0:2"));
     }
 
+    [Fact]
+    public async Task Headers_cannot_send_a_record_to_a_topic_that_the_operator_has_not_named()
+    {
+        await regions.CreateAsync("salaries", 0);
+        await regions.CreateAsync("dlq.salaries-test", 0);
+        Headers forged = [new Header("__dlq.errors.topic", "salaries"u8.ToArray())];
+        await regions.WriteAsync("dlq.salaries-test", new Message<string, string> { Value = "a raise", Headers = forged });
+        await regions.RefusesAsync("dlq replay dlq.salaries-test --all", 5, "--origin salaries");
+        await regions.RefusesAsync("dlq replay dlq.salaries-test --all --origin other", 5, "--origin salaries");
+        Assert.Equal(["0:0 salaries 0 0"], await regions.RowsAsync("dlq replay dlq.salaries-test --all --origin other --origin salaries"));
+    }
+
     [Theory]
     [InlineData("unknown")]
     [InlineData("elsewhere")]

@@ -24,7 +24,11 @@ internal static class BundleCommands
     {
         var prefix = new Option<string>("--prefix") { Description = "The bundle has all topics, groups and transactional ids whose names begin with this, also later ones", Required = true };
         var topics = Names("--topic", "Further topics that exist, repeated or separated by commas");
-        var home = new Option<string?>("--home") { Description = "The region that accepts writes (default: the region that receives this request)", CustomParser = RegionNames.Read };
+        var home = new Option<string?>("--home")
+        {
+            Description = "The region that accepts writes (default: the one that receives this request, or else the tenant's first)",
+            CustomParser = RegionNames.Read,
+        };
         var mirrors = Names("--mirror", "Regions with mirrors, repeated or separated by commas");
         var failover = TopicCommands.Failover();
         return new Command("create", "Creates a bundle, takes over the topics that its home has, and waits until the mirrors have them") { Name, prefix, topics, home, mirrors, failover, Tenant }

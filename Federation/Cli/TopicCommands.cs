@@ -45,7 +45,11 @@ internal static class TopicCommands
             DefaultValueFactory = _ => 1,
             CustomParser = NumberOption.Read,
         };
-        var home = new Option<string?>("--home") { Description = "The region that accepts writes (default: the region that receives this request)", CustomParser = RegionNames.Read };
+        var home = new Option<string?>("--home")
+        {
+            Description = "The region that accepts writes (default: the one that receives this request, or else the tenant's first)",
+            CustomParser = RegionNames.Read,
+        };
         var mirror = Mirror("Regions with a mirror, repeated or separated by commas");
         var activeActive = new Option<string?>("--active-active")
         {

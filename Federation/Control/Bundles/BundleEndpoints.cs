@@ -53,7 +53,9 @@ internal static class BundleEndpoints
             return TopicEndpoints.WrongFailover(body.Failover);
         }
 
-        var create = new FederationCommand.CreateBundle(tenant, body.Name ?? "", body.Prefix ?? "", body.Topics ?? [], body.Home ?? options.Region.Name, body.Mirrors ?? []) { Failover = mode };
+        var home = body.Home ?? Tenants.DefaultHome.Of(options.Control.Tenants.Ledger.Image, tenant, options.Region);
+        var create = new FederationCommand.CreateBundle(
+            tenant, body.Name ?? "", body.Prefix ?? "", body.Topics ?? [], home, body.Mirrors ?? []) { Failover = mode };
         new SelfService(options.Control, caller, tenant).CheckChange(topic: null, create.Mirrors.Append(create.Home));
         return Answer(await options.Control.Bundles.CreateAsync(create, topicsMustExist: true, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
     }

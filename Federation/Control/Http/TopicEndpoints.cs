@@ -87,7 +87,11 @@ internal static class TopicEndpoints
         }
 
         var rules = new SelfService(options.Control, caller, tenant);
-        rules.CheckChange(body.Name, [.. body.ActiveActive ?? [body.Home ?? options.Region.Name], .. body.Mirrors ?? []]);
+
+        // An adopted topic keeps its records where they are.
+        var image = options.Control.Tenants.Ledger.Image;
+        var home = body.Home ?? (body.Adopt ? options.Region.Name : Tenants.DefaultHome.Of(image, tenant, options.Region));
+        rules.CheckChange(body.Name, [.. body.ActiveActive ?? [home], .. body.Mirrors ?? []]);
         var settings = rules.WithinPolicies(body.Name, new(configs.ToDictionary(static c => c.Key, static c => (string?)c.Value)), isNew: !body.Adopt);
         await (body.Adopt ? Task.CompletedTask : rules.CheckQuotasAsync(body.Name, body.Partitions, body.ActiveActive ?? [], cancel)).ConfigureAwait(false);
         configs = settings.Values.ToDictionary(static c => c.Key, static c => c.Value!);
@@ -114,7 +118,7 @@ internal static class TopicEndpoints
         }
 
         var command = new FederationCommand.CreateTopic(
-            tenant, body.Name, body.Partitions ?? 1, body.Home ?? options.Region.Name, body.Mirrors ?? [], configs) { Failover = failover };
+            tenant, body.Name, body.Partitions ?? 1, home, body.Mirrors ?? [], configs) { Failover = failover };
         return body.Adopt
             ? Answer(await AdoptAsync(options, command, settings, body.DryRun, cancel).ConfigureAwait(false), body.DryRun ? StatusCodes.Status200OK : StatusCodes.Status201Created)
             : await CreatedAsync(await options.Control.CreateTopicAsync(command, adopt: false, cancel).ConfigureAwait(false)).ConfigureAwait(false);

@@ -93,6 +93,17 @@ public sealed class RunningPoliciesTests(RunningRegions regions) : IClassFixture
         await SaysAsync("bundle create app --tenant local --prefix app- --home eu --mirror us", Warning);
     }
 
+    [Theory]
+    [InlineData("topic")]
+    [InlineData("bundle")]
+    public async Task Without_a_named_home_records_stay_in_the_tenants_regions(string kind)
+    {
+        await regions.RowsAsync($"tenant create {kind}-in-us --regions us");
+        await regions.RowsAsync($"{kind} create app --tenant {kind}-in-us{(kind == "bundle" ? " --prefix app-" : "")}");
+        var created = JsonNode.Parse(await regions.Http.GetStringAsync($"{regions.Url()}/v1/{kind}s/app?tenant={kind}-in-us"))!;
+        Assert.Equal("us", (string?)created["home"]);
+    }
+
     private static Task CreateAsync(IAdminClient admin, string name) => admin.CreateTopicsAsync([new() { Name = name, NumPartitions = 1 }]);
 
     private static List<string> Topics(IAdminClient admin) => admin.GetMetadata(Limit).Topics.ConvertAll(static topic => topic.Topic);

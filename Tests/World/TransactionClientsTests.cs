@@ -29,7 +29,7 @@ public sealed class TransactionClientsTests(TenantRegions regions)
     {
         await using var federation = new TestFederation(RegionPlan.On("eu", RealParts.KafkaCluster()));
         await federation.StartAsync();
-        var tenant = await federation.NewTenantAsync();
+        var tenant = await federation.NewTenantAsync("eu");
         await RunAsync(federation, tenant, "java");
         await RunAsync(federation, tenant, "librdkafka");
     }

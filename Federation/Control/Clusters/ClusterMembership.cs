@@ -113,6 +113,10 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         await NoteAsync(answers.SelectMany(static answer => answer.Clusters).Where(static facts => facts.Problem is not null), cancel).ConfigureAwait(false);
     }
 
+    /// <inheritdoc cref="ForeignTopics.WhyRefusedAsync"/>
+    public Task<string?> WhyNameTakenAsync(string tenant, IReadOnlyList<string> named, CancellationToken cancel) =>
+        new ForeignTopics(ledger.Image, options).WhyRefusedAsync(tenant, named, cancel);
+
     /// <summary>Gives a cluster no new tenants, or gives it new tenants again.</summary>
     public async Task<ClusterChange> DrainAsync(string name, bool isDraining, CancellationToken cancel)
     {

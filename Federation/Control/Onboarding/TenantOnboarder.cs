@@ -220,6 +220,11 @@ public sealed class TenantOnboarder : IAsyncDisposable
 
     private async Task<FederationReply> StartAsync(FederationCommand.StartOnboarding start, CancellationToken cancel)
     {
+        if (await _options.Control.Membership.WhyNameTakenAsync(start.Tenant, start.Clusters, cancel).ConfigureAwait(false) is { } why)
+        {
+            return new(FederationError.Conflict, why);
+        }
+
         await _options.Control.Membership.PrepareChoiceAsync(start.Tenant, start.Clusters, cancel).ConfigureAwait(false);
         return await _options.Ledger.ExecuteAsync(start with { Coordinator = Coordinator }, cancel).ConfigureAwait(false);
     }

@@ -95,6 +95,11 @@ internal static class TenantEndpoints
 
     private static async Task<IResult> CreateAsync(ControlNode control, FederationCommand.CreateTenant create, CancellationToken cancel)
     {
+        if (await control.Membership.WhyNameTakenAsync(create.Tenant, create.Clusters, cancel).ConfigureAwait(false) is { } why)
+        {
+            return Problems.Result(FederationError.Conflict, why);
+        }
+
         await control.Membership.PrepareChoiceAsync(create.Tenant, create.Clusters, cancel).ConfigureAwait(false);
         return Answer(await control.Tenants.ExecuteAsync(create, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
     }

@@ -50,7 +50,8 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
     private readonly Dictionary<Guid, FederatedTopic> _federated =
         image.Topics.Values.Where(static topic => topic.HomeId is not null).DistinctBy(static topic => topic.HomeId).ToDictionary(static topic => topic.HomeId!.Value);
 
-    private readonly HashSet<Guid> _leaving = [.. image.Leaving.Values.SelectMany(static topic => topic.Ids)];
+    private readonly HashSet<Guid> _deleted =
+        [.. image.Leaving.Values.SelectMany(static topic => topic.Ids), .. image.DeletedTopics.Select(static topic => topic.Id)];
 
     /// <summary>The ids of the topics about which the region's cluster has to be asked.</summary>
     public List<Guid> Ids => [.. bucket.Topics.Select(static topic => topic.TopicId).Union(Homes().Select(static topic => topic.HomeId!.Value))];
@@ -107,7 +108,7 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
             : topic is not null && topic.Home != region ? (RestoreState.Elsewhere, $"its home is {topic.Home}, which has the newest records")
             : stored.Name.Length == 0 || stored.Partitions.Exists(static partition => partition.IsDamaged) ? (RestoreState.Refused,
                 $"a manifest is damaged or missing. Put an earlier version back, or give that partition up by deleting its objects. {objects}")
-            : _leaving.Contains(stored.TopicId) || (topic is null && image.Topics.ContainsKey(stored.Name)) ? (RestoreState.Deleted, $"the topic was deleted. {objects}")
+            : _deleted.Contains(stored.TopicId) || (topic is null && image.Topics.ContainsKey(stored.Name)) ? (RestoreState.Deleted, $"the topic was deleted. {objects}")
             : image.Tenants.Find(tenant) is { State: Tenancy.Accounts.TenantState.Deleted } ? (RestoreState.Deleted, $"its tenant was deleted. {objects}")
             : !isTenant(tenant) ? (RestoreState.Refused, $"there is no tenant {tenant}; create it first")
             : own is null && names.Contains(stored.Name)

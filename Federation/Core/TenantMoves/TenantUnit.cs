@@ -119,7 +119,10 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
             if (work.Topics.WhyBehind(source, GoalOf) is not { } why)
             {
                 yield return (_target = run.Target()).Read(withSettings: true);
-                var unequal = WhyUnequal(source, _target) ?? (run.Machine.Now < deletionsEnd ? WhyStartsDiffer(source, _target) : null);
+
+                // Apache Kafka may refuse the deletion for good.
+                var awaitsDeletions = !run.IsToKafka || run.Machine.Now < deletionsEnd;
+                var unequal = WhyUnequal(source, _target) ?? (awaitsDeletions ? WhyStartsDiffer(source, _target) : null);
                 if (unequal is null || IsAhead(source, _target))
                 {
                     break;

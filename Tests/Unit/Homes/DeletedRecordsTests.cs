@@ -8,10 +8,10 @@ namespace Tests.Unit.Homes;
 public sealed class DeletedRecordsTests
 {
     [Theory]
-    [InlineData(0, false)]
-    [InlineData(5, false)]
-    [InlineData(int.MaxValue, true)]
-    public void A_planned_move_waits_until_the_new_home_has_deleted_them_or_warns(int staleReads, bool warns)
+    [InlineData(0)]
+    [InlineData(5)]
+    [InlineData(int.MaxValue)]
+    public void The_new_home_deletes_them_before_it_takes_over_however_long_its_link_takes(int staleReads)
     {
         var (ledger, driver, lastStart) = (new OrdersLedger(), new MachineDriver(Us), -1L);
         ledger.Do(new FederationCommand.MoveTopic("demo", "orders", "us"));
@@ -23,10 +23,12 @@ public sealed class DeletedRecordsTests
             RegionCall.AlterHome => new AlterAnswer(default, null, [5, 5], []),
             RegionCall.ReadReplicas { Region: not null } => Replica(3),
             RegionCall.ReadReplicas when ledger.Orders.Home == Eu => Replica(lastStart = staleReads-- > 0 ? 0 : 3),
+            RegionCall.AppendRecords { Partition: 1, Records.IsEmpty: true } append when ledger.Orders.Home == Eu =>
+                new AppendAnswer(default, null, (lastStart = append.LogStart) + 2),
             _ => null,
         });
-        Assert.Equal((Us, warns ? 0 : 3), (ledger.Orders.Home, lastStart));
-        Assert.Equal(warns, driver.Calls.Exists(static call => call is RegionCall.Log { IsWarning: true }));
+        Assert.Equal((Us, 3), (ledger.Orders.Home, lastStart));
+        Assert.DoesNotContain(driver.Calls, static call => call is RegionCall.Log { IsWarning: true });
     }
 
     private static ReplicaState[] Replica(long start) => [new(OrdersId, "eu", 1, [5, 5]) { Starts = [0, start] }];

@@ -58,6 +58,13 @@ public sealed class RestoreRulesTests
         Assert.Equal((RestoreState.Present, RestoreState.Present), (StateOf(Orders), StateOf(null)));
     }
 
+    [Fact]
+    public void A_topic_that_all_regions_have_deleted_stays_deleted()
+    {
+        var plan = new RestorePlan(Eu, FederationImage.Empty with { DeletedTopics = [new("demo.orders", Id)] }, _bucket, static _ => true);
+        Assert.Equal(RestoreState.Deleted, Assert.Single(plan.Decide(_names, _replicas, new HashSet<Guid>())).State);
+    }
+
     [Theory]
     [InlineData(0L, RestoreState.Restorable)]
     [InlineData(99L, RestoreState.Restorable)]

@@ -43,6 +43,9 @@ internal sealed class ProducerEntry(long producerId)
     /// <summary>The open transaction's place in <see cref="UnstableTransactions"/>.</summary>
     public LinkedListNode<ProducerEntry>? OpenNode { get; set; }
 
+    /// <summary>Its place among the entries of idempotency keys; null for other producers.</summary>
+    public LinkedListNode<ProducerEntry>? KeyNode { get; set; }
+
     /// <summary>Offset of the last transaction marker, or -1. This entry does not know the producer's state before the marker.</summary>
     public long MarkerOffset { get; set; } = -1;
 

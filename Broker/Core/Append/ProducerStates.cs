@@ -20,6 +20,9 @@ public sealed class ProducerStates
 
     private readonly UnstableTransactions _unstable = new();
 
+    // The entries of idempotency keys, the oldest first.
+    private readonly LinkedList<ProducerEntry> _keys = new();
+
     // For unknown producers whose transactions are being verified: the lowest sequence that they have sent.
     private readonly Dictionary<long, (short Epoch, int BaseSequence)> _firstSequences = [];
 
@@ -316,6 +319,7 @@ public sealed class ProducerStates
     public void Clear()
     {
         _entries.Clear();
+        _keys.Clear();
         _returning.Clear();
         _firstSequences.Clear();
         _unstable.Clear();
@@ -485,6 +489,13 @@ public sealed class ProducerStates
 
     private void Shrink()
     {
+        // Each request with a key adds an entry, so keys would soon displace all producers that are waiting to retry a batch.
+        if (_entries.Count > Limits.MaxProducersPerPartition && _keys.Count > Limits.MaxProducersPerPartition / 2
+            && _keys.First!.Value is { OpenTransactionOffset: < 0 } oldest)
+        {
+            Forget(oldest);
+        }
+
         for (var entry = _earliest!; _entries.Count > Limits.MaxProducersPerPartition && entry != _latest;)
         {
             var later = entry.Later!;
@@ -507,6 +518,7 @@ public sealed class ProducerStates
 
     private void Link(ProducerEntry entry)
     {
+        entry.KeyNode = KeyedProducerIds.Has(entry.ProducerId) ? _keys.AddLast(entry) : null;
         entry.Earlier = _latest;
         entry.Later = null;
         if (_latest is null)
@@ -523,6 +535,11 @@ public sealed class ProducerStates
 
     private void Unlink(ProducerEntry entry)
     {
+        if (entry.KeyNode is { } key)
+        {
+            _keys.Remove(key);
+        }
+
         if (entry.Earlier is null)
         {
             _earliest = entry.Later;

@@ -1,5 +1,6 @@
 using Broker.Core.Append;
 using Kernel;
+using Kernel.Ids;
 using Protocol.Wire;
 
 namespace Tests.Unit.Append;
@@ -92,7 +93,7 @@ public class ProducerStatesTests
     [Fact]
     public void After_a_failover_an_idempotency_key_still_refuses_other_records()
     {
-        ProducerBatch Keyed(int hash) => Batch(hash) with { ProducerId = global::Kernel.Ids.KeyedProducerIds.Of(-5) };
+        ProducerBatch Keyed(int hash) => Batch(hash) with { ProducerId = KeyedProducerIds.Of(-5) };
         Assert.True(_states.Check(Keyed(1_000), 100).IsAppend);
         Append(Keyed(1_000) with { LeaderEpoch = 99 }, 0);
         Assert.True(_states.Check(Keyed(1_000), 100).IsDuplicate);
@@ -244,6 +245,21 @@ public class ProducerStatesTests
         Assert.Equal(Limits.MaxProducersPerPartition, _states.Count);
         Assert.True(_states.Check(Batch(producer: 1, sequence: 99)).IsAppend);
         Assert.False(_states.Check(Batch(producer: 2, sequence: 99)).IsAppend);
+    }
+
+    [Fact]
+    public void Idempotency_keys_do_not_displace_a_producer_that_may_still_retry()
+    {
+        ProducerBatch Keyed(long number) => Batch(producer: KeyedProducerIds.Of(number << 4));
+        Append(Batch(), 0);
+        for (var i = 1; i <= Limits.MaxProducersPerPartition + 1; i++)
+        {
+            Append(Keyed(i), i);
+        }
+
+        Assert.Equal(Limits.MaxProducersPerPartition, _states.Count);
+        Assert.False(_states.Check(Batch()).IsAppend);
+        Assert.Equal((true, false), (_states.Check(Keyed(2)).IsAppend, _states.Check(Keyed(3)).IsAppend));
     }
 
     private static ProducerBatch Batch(int sequence = 0, int records = 1, short epoch = 0, long producer = 5, long timestamp = 1) =>

@@ -10,12 +10,13 @@ public sealed record KafkaSchemaLogOptions
 
     /// <summary>
     /// Kafka's settings of a topic that is made, by whoever makes it. A record has the longest schema with its escapes and what is said about it. A
-    /// record without effect replaces the one before it only when the log is compacted, and whoever wrote it puts that right at once: so compaction
-    /// keeps an hour's distance.
+    /// record without effect would replace the one before it if the log were compacted, and Confluent's registry requires that policy. So
+    /// compaction waits for a hundred years.
     /// </summary>
     public static IReadOnlyDictionary<string, string> TopicSettings { get; } = new Dictionary<string, string>
     {
-        ["cleanup.policy"] = "compact", [BatchLimit] = "16777216", ["min.compaction.lag.ms"] = "3600000",
+        ["cleanup.policy"] = "compact", [BatchLimit] = "16777216",
+        ["min.compaction.lag.ms"] = "3153600000000", ["max.compaction.lag.ms"] = "9223372036854775807",
     };
 
     /// <summary>

@@ -96,6 +96,10 @@ public sealed class SchemaLogsTests
         Assert.True(await logs.EnsureAsync("acme", isFirstUse: true, CancellationToken.None));
         var configs = store.Image.Topics["acme._schemas"].Configs;
         Assert.Equal((expected, "compact"), (configs.GetValueOrDefault("max.message.bytes"), configs["cleanup.policy"]));
+
+        // Apache Kafka would replace a schema with a record that registries ignore.
+        var lag = TimeSpan.FromMilliseconds(long.Parse(configs["min.compaction.lag.ms"], CultureInfo.InvariantCulture));
+        Assert.True(lag > TimeSpan.FromDays(50 * 365));
     }
 
     [Theory]

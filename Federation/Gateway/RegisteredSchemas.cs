@@ -8,6 +8,7 @@ using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Authentication;
 using Kernel;
 using Kernel.Ids;
+using Kernel.Machines;
 using Protocol.Wire.Records;
 
 namespace Federation.Gateway;
@@ -31,6 +32,9 @@ internal sealed class RegisteredSchemas(GatewayOptions options) : IDisposable
     /// </summary>
     private static readonly TimeSpan ArrivalTime = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>How long an answer counts. No registry tells the gateway of a permanent deletion.</summary>
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMinutes(1);
+
     private readonly ConcurrentDictionary<string, Remembered> _remembered = new(StringComparer.Ordinal);
     private readonly HttpClient _http = new(HandlerOf(options))
     {
@@ -38,8 +42,8 @@ internal sealed class RegisteredSchemas(GatewayOptions options) : IDisposable
         MaxResponseContentBufferSize = MaxAnswerBytes,
     };
 
-    /// <summary>The schemas that the gateway knows to be registered.</summary>
-    public ConcurrentDictionary<SchemaId, bool> KnownOf(TenantNames names)
+    /// <summary>The schemas that the gateway knows to be registered, each with the time at which to ask again.</summary>
+    public ConcurrentDictionary<SchemaId, Instant> KnownOf(TenantNames names)
     {
         // A failover can lose the last schemas. Their ids are then no longer registered.
         var log = LogOf(names);
@@ -64,14 +68,20 @@ internal sealed class RegisteredSchemas(GatewayOptions options) : IDisposable
             isRegistered = await AskAsync(names, subject, schema).ConfigureAwait(false);
         }
 
-        if (isRegistered == true)
+        // While the registries cannot be asked, their last answer counts.
+        isRegistered ??= known.ContainsKey(schema) ? true : null;
+        if (isRegistered == false)
+        {
+            known.TryRemove(schema, out _);
+        }
+        else if (isRegistered == true)
         {
             if (known.Count >= Limits.MaxRememberedSchemaIds)
             {
                 known.Clear();
             }
 
-            known[schema] = true;
+            known[schema] = options.Clock.Monotonic + AskAgainAfter;
         }
 
         return isRegistered;
@@ -129,5 +139,5 @@ internal sealed class RegisteredSchemas(GatewayOptions options) : IDisposable
     private static int? CodeOf(string answer) => JsonNode.Parse(answer)?["error_code"]?.GetValue<int>();
 
     /// <param name="Log">The topic with the tenant's schemas, and the last failover that lost some of them.</param>
-    private sealed record Remembered((Guid? Id, long? LastFailover) Log, ConcurrentDictionary<SchemaId, bool> Schemas);
+    private sealed record Remembered((Guid? Id, long? LastFailover) Log, ConcurrentDictionary<SchemaId, Instant> Schemas);
 }

@@ -21,8 +21,8 @@ internal sealed class ProducedSchemas(GatewayRequest r, int batches)
     /// <summary>After this time, no further schema is looked up. The client tries again, and the gateway then knows the schemas that it has found.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    private readonly ConcurrentDictionary<SchemaId, bool> _known = r.Connection.Schemas.KnownOf(r.Tenant.Names);
-    private readonly Instant _end = r.Connection.Clock.Monotonic + Patience;
+    private readonly ConcurrentDictionary<SchemaId, Instant> _known = r.Connection.Schemas.KnownOf(r.Tenant.Names);
+    private readonly Instant _start = r.Connection.Clock.Monotonic;
 
     // What the registries have answered for this request; null if they could not be asked.
     private readonly Dictionary<SchemaId, bool?> _found = [];
@@ -91,7 +91,7 @@ internal sealed class ProducedSchemas(GatewayRequest r, int batches)
     {
         foreach (var (schema, isKey) in unknown)
         {
-            if (!_found.TryGetValue(schema, out var isRegistered) && r.Connection.Clock.Monotonic <= _end)
+            if (!_found.TryGetValue(schema, out var isRegistered) && r.Connection.Clock.Monotonic <= _start + Patience)
             {
                 isRegistered = await r.Connection.Schemas.FindAsync(r.Tenant.Names, $"{topic}-{(isKey ? "key" : "value")}", schema).ConfigureAwait(false);
                 _found[schema] = isRegistered;
@@ -106,5 +106,6 @@ internal sealed class ProducedSchemas(GatewayRequest r, int batches)
         return null;
     }
 
-    private bool? IsRegistered(SchemaId schema) => _known.ContainsKey(schema) ? true : _found.GetValueOrDefault(schema);
+    private bool? IsRegistered(SchemaId schema) =>
+        _known.TryGetValue(schema, out var until) && _start < until ? true : _found.GetValueOrDefault(schema);
 }

@@ -77,6 +77,35 @@ public sealed class ProducedSchemasTests : IAsyncDisposable
         Assert.Equal([ErrorCode.None, ErrorCode.NotEnoughReplicas], answers.Select(static partition => (ErrorCode)partition.ErrorCode));
     }
 
+    [Theory]
+    [InlineData("permanently", ErrorCode.InvalidRecord)]
+    [InlineData("softly", ErrorCode.None)]
+    [InlineData("unknown", ErrorCode.None)]
+    public async Task A_known_schema_is_refused_a_minute_after_its_permanent_deletion(string deletion, ErrorCode error)
+    {
+        var time = new LaterTime();
+        await using var registry = await StartRegistryAsync();
+        var (id, address) = (await RegisterAsync(registry), (Uri?)registry.Url);
+        await using var door = await Door.OpenAsync(_broker, directory: _ledger, clock: new(time), registryOf: _ => address);
+        Assert.Equal(ErrorCode.None, await WriteAsync());
+
+        using var http = new HttpClient { BaseAddress = registry.Url };
+        (await http.DeleteAsync("/subjects/t-value")).EnsureSuccessStatusCode();
+        if (deletion != "softly")
+        {
+            (await http.DeleteAsync("/subjects/t-value?permanent=true")).EnsureSuccessStatusCode();
+        }
+
+        (address, time.Ahead) = (deletion == "unknown" ? null : address, TimeSpan.FromSeconds(61));
+        Assert.Equal(error, await WriteAsync());
+
+        async Task<ErrorCode> WriteAsync()
+        {
+            await using var client = await door.ConnectAsync();
+            return (ErrorCode)Assert.Single(await ProduceAsync(client, id)).ErrorCode;
+        }
+    }
+
     /// <summary>Each question may take seconds, and later requests of the client wait for this one.</summary>
     [Fact]
     public async Task A_registry_that_cannot_answer_is_asked_once_about_a_schema_of_several_partitions()
@@ -143,4 +172,12 @@ public sealed class ProducedSchemasTests : IAsyncDisposable
     /// <summary>The partitions of all batches that reached the cluster.</summary>
     private IEnumerable<int> Forwarded() =>
         _broker.RequestsOf(ApiKey.Produce).SelectMany(static r => ((ProduceRequest)r.Message).TopicData).SelectMany(static t => t.PartitionData).Select(static p => p.Index);
+
+    /// <summary>The machine's time, whose timers keep running.</summary>
+    private sealed class LaterTime : TimeProvider
+    {
+        public TimeSpan Ahead { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Ahead.TotalSeconds * TimestampFrequency);
+    }
 }

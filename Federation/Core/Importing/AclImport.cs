@@ -86,11 +86,14 @@ internal sealed class AclImport(string tenant, AuthorizerSettings settings, Impo
         }
 
         var target = TargetOf(acl);
-        var wider = target.Grant(acl.Principal.Length > AclSet.MaxNameChars ? Acl.EveryUser : acl.Principal, AclPermission.Deny) with
+
+        // Only the cluster's authorizer knows which users belong to a principal of another type, such as a group.
+        var isOneUser = acl.Principal.StartsWith(Acl.UserPrefix, StringComparison.Ordinal) && acl.Principal.Length <= AclSet.MaxNameChars;
+        var wider = target.Grant(isOneUser ? acl.Principal : Acl.EveryUser, AclPermission.Deny) with
         {
             Operation = acl.Operation, Host = IsRange(acl.Host) ? Acl.Wildcard : acl.Host,
         };
-        if (acl.Permission == AclPermission.Deny && acl.Principal.StartsWith(Acl.UserPrefix, StringComparison.Ordinal) && wider.WhyInvalid() is null)
+        if (acl.Permission == AclPermission.Deny && wider.WhyInvalid() is null)
         {
             _acls.Add(wider);
             notes.Add($"{Text(acl)}, now {wider.Describe()}", $"Replaced by an ACL that denies more. {why}.", "If it denies too much, replace it with `fed acl add` and `fed acl remove`.");

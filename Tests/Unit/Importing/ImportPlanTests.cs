@@ -85,6 +85,16 @@ public sealed class ImportPlanTests
     }
 
     [Fact]
+    public void What_is_denied_to_a_group_of_users_stays_denied()
+    {
+        var every = new Acl(AclResource.Topic, "payroll", AclPattern.Literal, "User:*", "*", AclOperation.All, AclPermission.Allow);
+        var denied = every with { Principal = "Group:interns", Operation = AclOperation.Read, Permission = AclPermission.Deny };
+        var imported = Import(Plan(new(1) { Acls = [every, denied] })).Acls;
+        Assert.False(imported.Allows("User:intern", "10.0.0.1", AclOperation.Read, AclResource.Topic, "payroll"));
+        Assert.True(imported.Allows("User:intern", "10.0.0.1", AclOperation.Write, AclResource.Topic, "payroll"));
+    }
+
+    [Fact]
     public void Each_acl_that_is_left_out_or_changed_is_reported()
     {
         Acl[] odd =

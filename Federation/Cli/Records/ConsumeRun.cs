@@ -84,7 +84,7 @@ internal sealed class ConsumeRun(GatewayAccess access, Stream output, Action<str
         {
             // It was waiting for a schema or for records.
         }
-        catch (CliException)
+        catch (Exception e) when (e is CliException or SchemaLookupException)
         {
             Flush();
             throw;

@@ -12,12 +12,15 @@ internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
 
     private readonly HashSet<(string Part, SchemaLookupFailure? Failure)> _warned = [];
-    private long? _failedAt;
+    private (long At, SchemaLookupException Error)? _failed;
 
     public AvroJson Style { get; init; } = AvroJson.Plain;
 
     /// <summary>How many keys and values seemed to have a schema, and were not decoded.</summary>
     public long Failures { get; private set; }
+
+    /// <summary>Why the registry could not be asked about the last key or value; null if it could, or was not needed.</summary>
+    public SchemaLookupException? Outage { get; private set; }
 
     /// <summary>Null if the bytes have no schema, or cannot be decoded.</summary>
     /// <param name="part">key or value.</param>
@@ -25,7 +28,8 @@ internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<
     {
         var header = record.Headers.LastOrDefault(header => header.Name == SchemaData.HeaderOf(part));
         var data = SchemaData.Of(part == "key" ? record.Key : record.Value, header?.Value);
-        if (data is null || (_failedAt is { } since && time.GetElapsedTime(since) < PauseAfterFailure))
+        Outage = data is not null && _failed is var (since, error) && time.GetElapsedTime(since) < PauseAfterFailure ? error : null;
+        if (data is null || Outage is not null)
         {
             Failures += data is null ? 0 : 1;
             return null;
@@ -42,12 +46,14 @@ internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<
             var failure = (e as SchemaLookupException)?.Failure;
             if (failure is SchemaLookupFailure.Unavailable or SchemaLookupFailure.Denied or SchemaLookupFailure.Throttled)
             {
-                _failedAt = time.GetTimestamp();
+                Outage = (SchemaLookupException)e;
+                _failed = (time.GetTimestamp(), Outage);
             }
 
             if (_warned.Add((part, failure)))
             {
-                warn($"the {part} at partition {record.Partition}, offset {record.Offset} seems to have a schema, but is shown as it is, as are others like it: {e.Message}");
+                warn($"the {part} at partition {record.Partition}, offset {record.Offset} seems to have a schema, "
+                    + $"but is not decoded, nor are others like it: {e.Message}");
             }
 
             return null;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using SchemaRegistry.Serdes;
 
 namespace Federation.Cli.Records;
 
@@ -51,7 +52,9 @@ internal sealed class RecordPrinter(Stream output, string format, bool isTermina
     {
         var decodes = format == Raw ? null : decoder;
         var key = decodes is null || format == Value ? null : await decodes.DecodeAsync(record, "key", cancel).ConfigureAwait(false);
+        RefuseBytesInPlaceOfJson(record, decodes, "%k");
         var value = decodes is null ? null : await decodes.DecodeAsync(record, "value", cancel).ConfigureAwait(false);
+        RefuseBytesInPlaceOfJson(record, decodes, "%v", "%s");
         switch (format)
         {
             case Records:
@@ -73,6 +76,17 @@ internal sealed class RecordPrinter(Stream output, string format, bool isTermina
     private static string TimeOf(TopicRecord record) => record.Timestamp is { } ms and >= 0 and <= RecordJson.MaxTimestamp
         ? DateTimeOffset.FromUnixTimeMilliseconds(ms).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
         : "-";
+
+    /// <summary>A program that reads a template's output could not tell that a record was not decoded, and a group would pass it.</summary>
+    private void RefuseBytesInPlaceOfJson(TopicRecord record, RecordDecoder? used, params string[] placeholders)
+    {
+        if (used?.Outage is { } outage && !isTerminal && placeholders.Any(code => _template.Contains(code, StringComparison.Ordinal)))
+        {
+            var place = $"the record at partition {record.Partition}, offset {record.Offset}";
+            throw new SchemaLookupException(
+                outage.Failure, $"{place} cannot be decoded: {outage.Message.TrimEnd('.')}. --format raw or records needs no registry");
+        }
+    }
 
     private void WriteTemplate(TopicRecord record, byte[]? key, byte[]? value)
     {

@@ -30,7 +30,7 @@ public sealed class RecordOutputTests
     public async Task A_pipe_gets_the_bytes_of_a_value() => Assert.Equal(Hostile.Value, await PrintAsync("raw", isTerminal: false, null, Hostile));
 
     [Fact]
-    public async Task What_cannot_be_decoded_is_shown_as_it_is_with_one_warning()
+    public async Task A_pipe_gets_no_bytes_while_the_registry_is_down_but_other_data_is_shown_as_it_is()
     {
         var (time, warnings, calls, status) = (new FakeTimeProvider(), new List<string>(), 0, HttpStatusCode.ServiceUnavailable);
         var catalog = new SchemaCatalog(
@@ -42,7 +42,15 @@ public sealed class RecordOutputTests
             time);
         var decoder = new RecordDecoder(catalog, "t", warnings.Add, time);
         var (good, bad) = (Hostile with { Value = [0, 0, 0, 0, 1, 14] }, Hostile with { Value = [0, 0, 0, 0, 1] });
-        Assert.Equal("\0\0\0\0\u0001\u000E|\0\0\0\0\u0001\u000E|", Encoding.UTF8.GetString(await PrintAsync("%v|", isTerminal: false, decoder, good, good)));
+        foreach (var format in (string[])["%v|", "value"])
+        {
+            var refusal = await Assert.ThrowsAsync<SchemaLookupException>(() => PrintAsync(format, isTerminal: false, decoder, good));
+            Assert.Equal(SchemaLookupFailure.Unavailable, refusal.Failure);
+        }
+
+        Assert.Equal("7", Encoding.UTF8.GetString(await PrintAsync("%o", isTerminal: false, decoder, good)));
+        var exact = Encoding.UTF8.GetString(await PrintAsync("records", isTerminal: false, decoder, good));
+        Assert.Contains("value_base64", exact, StringComparison.Ordinal);
         Assert.Equal((1, 1), (calls, warnings.Count));
 
         status = HttpStatusCode.OK;

@@ -121,6 +121,7 @@ internal static class Examples
         "fed acl add --tenant acme --principal app --operation read --topic orders- --prefixed",
         "fed acl add --tenant acme --principal app --operation read --group billing",
         "fed acl remove --tenant acme --principal app --operation read --group billing",
+        "fed acl default deny --tenant acme",
         "fed policy set acme acks=all max-retention=30d \"topic-names=orders-*,billing-*\"",
         "fed policy set acme topic-names=none",
         "fed policy set acme/orders value-schema=registered",

@@ -15,7 +15,7 @@ internal sealed class TopicRights(AclSet acls, string principal, bool mayWrite =
     private static readonly string[] Suffixes = ["-key", "-value"];
 
     /// <inheritdoc />
-    public bool AllowsAll => acls.IsEmpty && mayWrite;
+    public bool AllowsAll => acls.AllowsAll && mayWrite;
 
     public bool Allows(RegistryOperation operation, SubjectName subject) => operation switch
     {

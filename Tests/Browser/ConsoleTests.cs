@@ -248,6 +248,7 @@ public sealed partial class ConsoleTests(ConsoleFederation federation) : IClassF
             "tenants/create-credential?name=app2&principal=billing",
             "tenants/rotate-credential?credential=app2&overlap=1h",
             "tenants/set-quota?limits=produce%3D2MB/s&principal=billing&client=it's",
+            "tenants/acl-default?default=allow",
             "tenants/add-acl?principal=billing&operation=read,%20describe&type=group&resource=a%20$(b)&pattern=prefixed&permission=deny",
             "tenants/remove-acl?principal=billing&operation=read&type=group&resource=a%20$(b)&pattern=prefixed&permission=deny",
             "groups/reset?group=-it's&to=shift&value=2&topic=orders&partition=0",
@@ -331,6 +332,7 @@ public sealed partial class ConsoleTests(ConsoleFederation federation) : IClassF
             await federation.CallAsync($"/registry/subjects/{escaped}/versions", new { schema }, pass);
         }
 
+        await federation.CallAsync($"/v1/tenants/{tenant}/acls/default", new { @default = "allow" });
         await federation.CallAsync($"/v1/tenants/{tenant}/acls", new { resourceType = "transactionalId", name = Markup, principal = Markup, operation = "write" });
         await federation.CallAsync("/v1/quotas", new { tenant, application = "app", client = Markup, limits = new { produce = "1MB/s" } });
         return

@@ -119,7 +119,7 @@ public sealed class GreedyHttpTenantTests(GreedyHttpTenantTests.SmallProcess pro
     {
         using var client = await process.ConnectAsync();
         var acl = """{"resourceType":"topic","name":"t","principal":"*","host":"192.0.2.7","operation":"all"}"""u8.ToArray();
-        Assert.InRange((int)await client.PostAsync($"/v1/tenants/{client.Tenant.Name}/acls", Json, acl), 200, 201);
+        Assert.InRange((int)await client.PostAsync($"/v1/tenants/{client.Tenant.Name}/acls?confirm=true", Json, acl), 200, 201);
         client.Http.DefaultRequestHeaders.Add("X-Forwarded-For", "192.0.2.7");
         Assert.Equal(HttpStatusCode.OK, await client.PostAsync("topics/t/records", Json, []));
         await client.Grpc.ProduceAsync(RequestOf(1, new()));

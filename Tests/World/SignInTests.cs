@@ -143,6 +143,10 @@ public sealed class SignInTests(TwoRegions world, ITestOutputHelper output)
         using var others = new AdminClientBuilder(other.Client("eu")).Build();
         await others.CreateTopicsAsync([new TopicSpecification { Name = "secret" }]);
 
+        // Only admin may change passwords, quotas and ACLs.
+        var rotated = await _federation.FedAsync("credential", "rotate", "admin", "--tenant", acme.Name, "--overlap", "0", "-o", "json");
+        var owner = acme with { Credential = JsonDocument.Parse(rotated).RootElement };
+
         // A second principal, whose password the tenant chose itself.
         await ToolAsync("kafka-configs.sh", "--alter", "--entity-type", "users", "--entity-name", "guest", "--add-config", "SCRAM-SHA-512=[password=guest-secret]");
         await ToolAsync("kafka-configs.sh", "--alter", "--entity-type", "users", "--entity-name", "guest", "--add-config", "producer_byte_rate=1000000");
@@ -158,23 +162,23 @@ public sealed class SignInTests(TwoRegions world, ITestOutputHelper output)
         using var producer = new ProducerBuilder<Null, string>(config).Build();
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await Assert.ThrowsAsync<ProduceException<Null, string>>(() => producer.ProduceAsync("open", new() { Value = "x" }))).Error.Code);
 
-        // The ACLs change nothing for the tenant's other principal, nor for another tenant with a topic of the same name.
+        // The allowed principal writes, and so does another tenant with a topic of the same name.
         foreach (var client in new[] { acme, other })
         {
             using var allowed = new ProducerBuilder<Null, string>(client.Client("eu")).Build();
             await allowed.ProduceAsync("secret", new() { Value = "x" });
         }
 
-        await ToolAsync("kafka-acls.sh", "--remove", "--force", "--topic", "open");
         await ToolAsync("kafka-acls.sh", "--remove", "--force", "--topic", "secret");
-        await UntilSeesAsync(guest, "open", "secret");
+        await ToolAsync("kafka-acls.sh", "--remove", "--force", "--topic", "open");
+        await UntilSeesAsync(guest);
 
         async Task<string> ToolAsync(string tool, params string[] arguments)
         {
             var file = Path.GetTempFileName();
             try
             {
-                await File.WriteAllTextAsync(file, acme.Properties("eu"));
+                await File.WriteAllTextAsync(file, owner.Properties("eu"));
                 return await Run.AsyncOk(Path.Combine(tools, tool), ["--bootstrap-server", acme.Client("eu").BootstrapServers, "--command-config", file, .. arguments]);
             }
             finally

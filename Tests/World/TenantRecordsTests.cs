@@ -24,8 +24,7 @@ public sealed class TenantRecordsTests : IDisposable
         Assert.Equal(new Run.Ended(0, "{\"cents\":5}\n", ""), await FedAsync(null, "consume", "orders", "--format", "value"));
 
         // Reading without a group needs no permission for one.
-        await tenant.FedAsync("eu", "acl", "add", "--principal", "app", "--operation", "read", "--topic", "orders");
-        await tenant.FedAsync("eu", "acl", "add", "--principal", "other", "--operation", "read", "--group", "*");
+        await tenant.FedAsync("eu", "acl", "add", "--principal", "app", "--operation", "read", "--topic", "orders", "--yes");
         Assert.Equal(new Run.Ended(0, "0\n", ""), await FedAsync(null, "consume", "orders", "--format", "%o%k\\n"));
         Assert.Equal(4, (await FedAsync(null, "consume", "orders", "--group", "billing")).ExitCode);
         var denied = await FedAsync("x\n", "produce", "orders");

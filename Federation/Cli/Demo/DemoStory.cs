@@ -86,8 +86,9 @@ internal static class DemoStory
         {
             Acls =
             [
-                new() { ResourceType = "topic", Name = "payments", Principal = Application, Operation = "all" },
-                new() { ResourceType = "topic", Name = "payments", Principal = "operator:anonymous", Operation = "read describeConfigs" },
+                new() { ResourceType = "topic", Name = "*", Principal = Application, Operation = "all" },
+                new() { ResourceType = "group", Name = "*", Principal = Application, Operation = "all" },
+                new() { ResourceType = "topic", Name = "*", Principal = "operator:anonymous", Operation = "read describeConfigs" },
             ],
         },
         new("demo-fleet", "small",

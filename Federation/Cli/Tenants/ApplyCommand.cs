@@ -17,8 +17,9 @@ internal static class ApplyCommand
             Description = "Folder for new credentials, one file each, for `fed client-config`. Without it, their passwords are discarded: see `fed credential rotate`",
         };
         var only = new Option<string?>("--tenant") { Description = "Only this tenant of the files, and no sign-in rules" };
+        var yes = new Option<bool>("--yes") { Description = "Also if a tenant's first ACLs lock out connected applications" };
         return new Command("apply", "Changes tenants and sign-in rules to match files. Sections that a file lacks stay as they are")
-            { path, only, dryRun, secrets }
+            { path, only, dryRun, secrets, yes }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var (tenants, mistakes, rules) = TenantFile.Read(parsed.GetValue(path)!);
@@ -34,7 +35,7 @@ internal static class ApplyCommand
                 var wishes = tenants.Select(static t => t.Wish).ToArray();
 
                 // Check all files before changing anything: one mistake in any file stops the whole command.
-                var plan = await PlanAsync(client, wishes, cancel).ConfigureAwait(false);
+                var plan = await PlanAsync(client, wishes, parsed.GetValue(yes) || parsed.GetValue(dryRun), cancel).ConfigureAwait(false);
                 var wrong = mistakes.Concat(plan.Problems.Select(p => tenants[p.Tenant].Mistake(p.Path, p.Message)))
                     .OrderBy(static m => m.File, StringComparer.Ordinal).ThenBy(static m => m.Line).ToList();
                 if (wrong.Count > 0)
@@ -55,6 +56,7 @@ internal static class ApplyCommand
                 var code = plan.Pending.Length > 0 ? ExitCode.Partial : ExitCode.Ok;
                 if (parsed.GetValue(dryRun) || plan.Changes.Length == 0)
                 {
+                    Array.ForEach(plan.Warnings ?? [], client.Warnings.Enqueue);
                     if (format == Output.Json)
                     {
                         Output.PrintJson(plan, ApplyJson.Default.ApplyResult, Console.Out);
@@ -71,7 +73,8 @@ internal static class ApplyCommand
                 var done = new List<ApplyResult>();
                 foreach (var wish in InSteps([.. wishes.Where(w => plan.Changes.Any(c => c.Tenant == w.Name))]))
                 {
-                    var (result, status) = await SendAsync(client, [wish], isDryRun: false, cancel).ConfigureAwait(false);
+                    var (result, status) = await SendAsync(client, [wish], isDryRun: false, parsed.GetValue(yes), cancel)
+                        .ConfigureAwait(false);
                     if (result.Problems is [var problem, ..])
                     {
                         throw new CliException($"tenant {wish.Name} was changed by another command in the meantime: {problem.Message}", ExitCode.Conflict);
@@ -119,18 +122,18 @@ internal static class ApplyCommand
     ];
 
     /// <summary>Asks what would change. A federation can have more tenants than fit into one request.</summary>
-    private static async Task<ApplyResult> PlanAsync(ControlClient client, TenantWish[] wishes, CancellationToken cancel)
+    private static async Task<ApplyResult> PlanAsync(ControlClient client, TenantWish[] wishes, bool confirm, CancellationToken cancel)
     {
         var bytes = JsonSerializer.SerializeToUtf8Bytes(new ApplyBody { Tenants = wishes, DryRun = true }, ApplyJson.Default.ApplyBody).Length;
         if (wishes.Length <= 1 || (wishes.Length <= ApplyBody.MaxTenants && bytes <= Limits.MaxControlEntryBytes))
         {
-            var (plan, _) = await SendAsync(client, wishes, isDryRun: true, cancel).ConfigureAwait(false);
+            var (plan, _) = await SendAsync(client, wishes, isDryRun: true, confirm, cancel).ConfigureAwait(false);
             return plan;
         }
 
         var half = wishes.Length / 2;
-        var first = await PlanAsync(client, wishes[..half], cancel).ConfigureAwait(false);
-        var second = await PlanAsync(client, wishes[half..], cancel).ConfigureAwait(false);
+        var first = await PlanAsync(client, wishes[..half], confirm, cancel).ConfigureAwait(false);
+        var second = await PlanAsync(client, wishes[half..], confirm, cancel).ConfigureAwait(false);
         return first with
         {
             Changes = [.. first.Changes, .. second.Changes],
@@ -141,8 +144,8 @@ internal static class ApplyCommand
     }
 
     private static Task<ControlAnswer<ApplyResult>> SendAsync(
-        ControlClient client, TenantWish[] wishes, bool isDryRun, CancellationToken cancel) => client.SendAsync(
-        TenantCalls.Apply(new() { Tenants = wishes, DryRun = isDryRun }), cancel);
+        ControlClient client, TenantWish[] wishes, bool isDryRun, bool confirm, CancellationToken cancel) => client.SendAsync(
+        TenantCalls.Apply(new() { Tenants = wishes, DryRun = isDryRun }, confirm), cancel);
 
     private static void Print(ApplyResult plan, int tenants)
     {

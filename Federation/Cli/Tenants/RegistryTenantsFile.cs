@@ -38,7 +38,7 @@ internal static class RegistryTenantsFile
             Name = Text(Find(tenant, "name")),
             Credentials = [.. users.Select(static user => user.Name)],
 
-            // A resource without an ACL is open to all users. So the tenant's first credential, admin, gets an ACL for every topic and one for the cluster.
+            // The ACLs of the tenant's first credential, admin, close all topics and the cluster, also if the tenant allows by default.
             Acls = users.TrueForAll(static user => user.Permissions.Any(IsForEverything)) ? null :
             [
                 OnTopic("admin", "all", Everything), OnCluster("admin", "all"),

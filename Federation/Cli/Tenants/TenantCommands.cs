@@ -280,6 +280,7 @@ internal static class TenantCommands
     internal static IEnumerable<string[]> Fields(TenantResource tenant) =>
     [
         ["name", tenant.Name], ["state", tenant.State], ["regions", Regions(tenant)], ["plan", tenant.Plan ?? "-"], ["topics", $"{tenant.Topics}"],
+        .. tenant.AclDefault is { } aclDefault ? [["ACL default", AclCommands.Describe(aclDefault)]] : Array.Empty<string[]>(),
         .. (tenant.Clusters ?? []).Select(static cluster => new[] { $"cluster in {cluster.Key}", cluster.Value }),
         .. tenant.ImportedFrom is { } origin ? [["imported from", origin]] : Array.Empty<string[]>(),
         .. (tenant.Stored ?? []).Select(static stored => new[] { $"stored in {stored.Region}", $"{stored.Text}, the quota for each region" }),

@@ -177,6 +177,7 @@ internal sealed partial class TenantFile
         BundleWish[]? bundles = null;
         StandbyWish[]? standbys = null;
         AclBody[]? acls = null;
+        string? aclDefault = null;
         ApplicationLimits[]? applications = null;
         Dictionary<string, Dictionary<string, string>>? topicPolicies = null;
         var principals = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -197,6 +198,7 @@ internal sealed partial class TenantFile
             ["bundles"] = value => bundles = [.. Entries(value, "bundles").Select(e => Bundle(e.Name, e.Value))],
             ["standbys"] = value => standbys = [.. Items(value, "standbys", "{region: eu, standby: us}").Select(Standby)],
             ["acls"] = value => acls = Acls(value),
+            ["acl-default"] = value => aclDefault = Text(value, "allow or deny"),
             ["grants"] = value =>
                 grants = Entries(value, "grants").ToDictionary(static e => e.Name, e => List(e.Value, $"grants/{e.Name}")),
             ["attachments"] = value => attachments = Texts(value, "attachments", "OWNER/TOPIC, as shop/orders"),
@@ -214,7 +216,7 @@ internal sealed partial class TenantFile
             {
                 Name = tenant, Plan = plan, Regions = regions, Clusters = clusters, Quotas = quotas, ApplicationQuotas = applications, Topics = topics, Credentials = credentials,
                 Principals = principals.Count > 0 ? principals : null, Acls = acls, Policies = policies, TopicPolicies = topicPolicies, Bundles = bundles,
-                Grants = grants, Attachments = attachments, Standbys = standbys,
+                Grants = grants, Attachments = attachments, Standbys = standbys, AclDefault = aclDefault,
             };
             _tenants.Add(new(_file, wish, _lines));
         }

@@ -28,6 +28,7 @@ internal static partial class TenantYaml
             ("bundles", tenant.Bundles is { Length: > 0 } bundles ? Map(MappingStyle.Block, bundles.Select(static bundle => (bundle.Name!, Bundle(bundle)))) : null),
             ("topics", tenant.Topics is { Length: > 0 } topics ? Map(MappingStyle.Block, topics.Select(static topic => (topic.Name!, Topic(topic)))) : null),
             ("credentials", Lines(tenant.Credentials?.Select(name => Credential(name, tenant.Principals?.GetValueOrDefault(name))))),
+            ("acl-default", Text(tenant.AclDefault)),
             ("acls", Lines(tenant.Acls?.Select(Acl))),
             ("grants", tenant.Grants is { } grants
                 ? Map(MappingStyle.Block, grants.Select(static topic => (topic.Key, Line(topic.Value.Select(Text)))))

@@ -68,15 +68,32 @@ internal static class AccessChanges
         var command = new FedCommand(isAdded ? "acl add" : "acl remove").With("--tenant", tenant).With("--principal", acl.Principal).With("--operation", acl.Operation);
         command = acl.ResourceType == "cluster" ? command.WithFlag("--cluster")
             : command.With(acl.ResourceType == "transactionalid" ? "--transactional-id" : $"--{acl.ResourceType}", acl.Name ?? "NAME");
-        const string Description = "A resource without ACLs is open to all principals of the tenant. With its first ACL, only those that are allowed may use it.";
+        var confirm = isAdded && LocksOut(form);
+        const string Description = "From the tenant's first ACL on, what is not allowed is denied. Removing an ACL opens no resource.";
         return new($"{(isAdded ? "Add" : "Remove")} an ACL of {tenant}", Description, isAdded ? "Add ACL" : "Remove ACL", Address.Tenant(tenant, "acls"))
         {
-            Command = command.WithFlag("--prefixed", acl.PatternType == "prefixed").WithFlag("--deny", acl.Permission == "deny").With("--host", acl.Host),
+            Command = command.WithFlag("--prefixed", acl.PatternType == "prefixed").WithFlag("--deny", acl.Permission == "deny").With("--host", acl.Host)
+                .WithFlag("--yes", confirm),
             Run = async () => isAdded
-                ? Outcome.Of(await visit.Api.SendAsync(AclCalls.Add(tenant, acl)), "The ACL is added")
+                ? Outcome.Of(await visit.Api.SendAsync(AclCalls.Add(tenant, acl, confirm)), "The ACL is added")
                 : Outcome.Of(await visit.Api.SendAsync(AclCalls.Remove(tenant, acl)), "The ACL is removed"),
         };
     }
+
+    public static Change SetAclDefault(Visit visit, Form form)
+    {
+        var tenant = visit.Need("tenant");
+        var value = form.Choice("default", "Resources without ACLs", [("deny", "Closed"), ("allow", "Open to all principals")]);
+        var confirm = LocksOut(form);
+        const string Description = "If they are closed, admin may do everything, and other principals only what ACLs allow.";
+        return new($"Set the ACL default of {tenant}", Description, "Set default", Address.Tenant(tenant, "acls"))
+        {
+            Command = new FedCommand("acl default", value ?? "deny").With("--tenant", tenant).WithFlag("--yes", confirm),
+            Run = async () => Outcome.Of(await visit.Api.SendAsync(AclCalls.SetDefault(tenant, value, confirm)), "The default is set"),
+        };
+    }
+
+    private static bool LocksOut(Form form) => form.Check("yes", "Accept that connected applications are locked out");
 
     private static Outcome Issued(Answer<IssuedCredential> answer, string headline) => Outcome.Of(answer, headline) with { Credential = answer.Value };
 }

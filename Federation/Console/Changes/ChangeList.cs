@@ -65,6 +65,7 @@ internal static class ChangeList
         ["/console/tenants/rotate-credential"] = Plain(AccessChanges.RotateCredential),
         ["/console/tenants/revoke-credential"] = Plain(static (visit, _) => AccessChanges.RevokeCredential(visit)),
         ["/console/tenants/add-acl"] = Plain(static (visit, form) => AccessChanges.ChangeAcl(visit, form, isAdded: true)),
+        ["/console/tenants/acl-default"] = Plain(AccessChanges.SetAclDefault),
         ["/console/tenants/remove-acl"] = Plain(static (visit, form) => AccessChanges.ChangeAcl(visit, form, isAdded: false)),
         ["/console/tenants/set-policy"] = Plain(PolicyChange.Describe),
         ["/console/tenants/refuse-writes"] = Plain(TenantDeletion.RefuseWrites),

@@ -43,6 +43,7 @@ internal static class AuditWords
         ("POST", "tenants/*/passwords", "Import passwords"),
         ("DELETE", "tenants/*/credentials/*", "Revoke a credential"),
         ("POST", "tenants/*/acls", "Add an ACL"),
+        ("POST", "tenants/*/acls/default", "Set the ACL default"),
         ("POST", "tenants/*/acls/remove", "Remove an ACL"),
         ("POST", "sign-on/*/start", "Begin to sign in"),
         ("POST", "sign-on/*/finish", "Sign in"),

@@ -33,6 +33,19 @@ internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegio
         return new([.. outlooks.Select(Describe)], unknown);
     }
 
+    /// <summary>A tenant's connected applications with their regions, and whether all gateways have reported.</summary>
+    public async Task<(List<(string Region, ClientApplication Client)> Connected, bool IsComplete)> ConnectedAsync(
+        string tenant, CancellationToken cancel)
+    {
+        var answers = await Task.WhenAll(ClientRules.RegionsOf(ledger.Image, tenant).Select(name => AskAsync(name, tenant, cancel)))
+            .ConfigureAwait(false);
+        var connected = from answer in answers
+                        from client in answer.Clients?.Applications ?? []
+                        where client.Connections > 0 && client.Tenant == tenant
+                        select (answer.Region, client);
+        return ([.. connected], Array.TrueForAll(answers, static one => one.Problem is null));
+    }
+
     /// <summary>Asks all regions, so that their applications can be listed when they no longer answer.</summary>
     public Task RememberAsync(CancellationToken cancel) =>
         Task.WhenAll(ledger.Image.Regions.Keys.Select(region => AskAsync(region, tenant: null, cancel)));

@@ -25,7 +25,7 @@ internal static class LedgerJson
         public override AclSet Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             AclSet.Empty.With(JsonSerializer.Deserialize<Acl[]>(ref reader, options) ?? []);
 
-        public override void Write(Utf8JsonWriter writer, AclSet value, JsonSerializerOptions options) => JsonSerializer.Serialize<IEnumerable<Acl>>(writer, value.All, options);
+        public override void Write(Utf8JsonWriter writer, AclSet value, JsonSerializerOptions options) => JsonSerializer.Serialize<IEnumerable<Acl>>(writer, value.Stored, options);
     }
 
     private sealed class SortedSetConverter : JsonConverter<ImmutableSortedSet<string>>

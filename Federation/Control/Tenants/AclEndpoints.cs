@@ -1,6 +1,5 @@
 using Federation.Control.Access;
 using Federation.Control.Http;
-using Federation.Control.Ledger;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
@@ -14,8 +13,12 @@ namespace Federation.Control.Tenants;
 /// <summary>`/v1/tenants/{tenant}/acls`: ACLs for operators. Kafka's own tools manage the same ACLs.</summary>
 internal static class AclEndpoints
 {
-    public static void Map(WebApplication app, IControlLedger ledger, AccessChanges access)
+    private const string Remedy = "To go on, confirm with --yes (API: ?confirm=true). To keep them working, "
+        + "add all ACLs at once with `fed apply`, or set `fed acl default allow` until the ACLs are complete";
+
+    public static void Map(WebApplication app, ControlNode control)
     {
+        var ledger = control.Tenants.Ledger;
         app.MapMethods("/v1/tenants/{tenant}/acls", Reads.Methods, (string tenant, int? limit, int? offset, string? search) =>
         {
             if (ledger.Image.Tenants.Find(tenant) is not { State: not TenantState.Deleted } account)
@@ -23,35 +26,58 @@ internal static class AclEndpoints
                 return Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}");
             }
 
-            var (items, page) = new ListQuery(limit, offset, search).Take(ListOf(account).Acls, static acl => $"{acl.Name} {acl.Principal}");
-            return Results.Json(new AclList(items) { Page = page }, TenantJson.Default.AclList);
+            var all = ListOf(account);
+            var (items, page) = new ListQuery(limit, offset, search).Take(all.Acls, static acl => $"{acl.Name} {acl.Principal}");
+            return Results.Json(all with { Acls = items, Page = page }, TenantJson.Default.AclList);
         }).Produces<AclList>().For(Scope.Tenant);
 
-        // An ACL that allows takes access away too: a resource without ACLs is open to all principals.
-        app.MapPost("/v1/tenants/{tenant}/acls", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: true, cancel))
-            .Produces<AclList>()
-            .AddEndpointFilter(access).For(Scope.Tenant, inAnyState: true);
-        app.MapPost("/v1/tenants/{tenant}/acls/remove", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: false, cancel))
-            .Produces<AclList>()
-            .AddEndpointFilter(access).For(Scope.Tenant, inAnyState: true);
+        // An ACL that allows takes access away too, if it closes resources that were open.
+        Guard(app.MapPost("/v1/tenants/{tenant}/acls", (string tenant, AclBody body, bool? confirm, CancellationToken cancel) =>
+            ChangeAsync(control, tenant, body, isAdded: true, confirm == true, cancel)));
+        Guard(app.MapPost("/v1/tenants/{tenant}/acls/remove", (string tenant, AclBody body, CancellationToken cancel) =>
+            ChangeAsync(control, tenant, body, isAdded: false, isConfirmed: false, cancel)));
+        Guard(app.MapPost(
+            "/v1/tenants/{tenant}/acls/default", async (string tenant, AclDefaultBody body, bool? confirm, CancellationToken cancel) =>
+            AclChanges.ReadDefault(body.Default, out var problem) is { } wanted
+                ? await ExecuteAsync(control, new(tenant, [], []) { Default = wanted }, confirm == true, cancel).ConfigureAwait(false)
+                : Problems.Result(StatusCodes.Status400BadRequest, problem)));
+
+        void Guard(RouteHandlerBuilder route) =>
+            route.Produces<AclList>().AddEndpointFilter(control.Access).For(Scope.Tenant, inAnyState: true);
     }
 
-    private static async Task<IResult> ChangeAsync(IControlLedger ledger, string tenant, AclBody body, bool isAdded, CancellationToken cancel)
+    private static async Task<IResult> ChangeAsync(
+        ControlNode control, string tenant, AclBody body, bool isAdded, bool isConfirmed, CancellationToken cancel)
     {
         if (Read(body, out var problem, isAdded) is not { } acls)
         {
             return Problems.Result(StatusCodes.Status400BadRequest, problem);
         }
 
-        if (!isAdded && ledger.Image.Tenants.Find(tenant)?.Acls.All is { } present && acls.Find(acl => !present.Contains(acl)) is { } missing)
+        var account = control.Tenants.Ledger.Image.Tenants.Find(tenant);
+        if (!isAdded && account?.Acls.All is { } present && acls.Find(acl => !present.Contains(acl)) is { } missing)
         {
             return Problems.Result(
                 StatusCodes.Status404NotFound, $"tenant {tenant} has no such ACL for the operation {missing.Operation}; `fed acl list --tenant {tenant}` shows those that it has");
         }
 
-        var reply = await ledger.ExecuteAsync(new FederationCommand.ChangeAcls(tenant, isAdded ? acls : [], isAdded ? [] : acls), cancel).ConfigureAwait(false);
+        var change = new FederationCommand.ChangeAcls(tenant, isAdded ? acls : [], isAdded ? [] : acls);
+        return await ExecuteAsync(control, change, isConfirmed, cancel).ConfigureAwait(false);
+    }
+
+    private static async Task<IResult> ExecuteAsync(
+        ControlNode control, FederationCommand.ChangeAcls change, bool isConfirmed, CancellationToken cancel)
+    {
+        var changes = new AclChanges(control);
+        if (!isConfirmed && await changes.LockoutAsync(change, cancel).ConfigureAwait(false) is { } lockout)
+        {
+            return Problems.Result(StatusCodes.Status409Conflict, $"nothing was changed: {lockout}. {Remedy}");
+        }
+
+        var reply = await changes.ExecuteAsync(change, cancel).ConfigureAwait(false);
+        var account = control.Tenants.Ledger.Image.Tenants.Find(change.Tenant);
         return reply.Error == FederationError.None
-            ? Results.Json(ledger.Image.Tenants.Find(tenant) is { } account ? ListOf(account) : new AclList([]), TenantJson.Default.AclList)
+            ? Results.Json(account is null ? new AclList([]) : ListOf(account), TenantJson.Default.AclList)
             : Problems.Result(reply.Error, reply.Message);
     }
 
@@ -88,8 +114,14 @@ internal static class AclEndpoints
     private static string Names<T>()
         where T : struct, Enum => string.Join(", ", Enum.GetNames<T>().Skip(2));
 
-    /// <summary>The tenant's ACLs, sorted.</summary>
-    internal static AclList ListOf(TenantAccount account) => ListOf(account.Acls.All);
+    /// <summary>The tenant's ACLs, sorted, and what applies to other resources.</summary>
+    internal static AclList ListOf(TenantAccount account) => ListOf(account.Acls.All) with
+    {
+        Default = AclChanges.Text(account.Acls.Default),
+        Closed = account.Acls.Default == AclDefault.Allow && ListOf(account.Acls.Closed).Acls is { Length: > 0 } closed
+            ? Array.ConvertAll(closed, static acl => $"{acl.ResourceType} {acl.Name}{(acl.PatternType == "Prefixed" ? "*" : "")}")
+            : null,
+    };
 
     /// <summary>Some ACLs, sorted.</summary>
     internal static AclList ListOf(IEnumerable<Acl> acls) => new([.. acls

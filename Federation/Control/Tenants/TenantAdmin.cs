@@ -136,6 +136,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             ? clusters.ToDictionary(static cluster => cluster.Region.Name, static cluster => cluster.Name) : null,
         ImportedFrom = Core.Importing.ImportRules.OriginOf(ledger.Image, tenant.Id.Name)?.Name,
         Topics = topics,
+        AclDefault = AclChanges.Text(tenant.Acls.Default),
         Credentials = [.. tenant.Credentials.Values.Select(credential => new CredentialResource
         {
             Name = credential.Name,

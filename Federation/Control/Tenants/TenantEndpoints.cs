@@ -85,7 +85,7 @@ internal static class TenantEndpoints
         }).Produces<ExportResult>().For(Scope.Tenant);
 
         PasswordImports.Map(app, control);
-        AclEndpoints.Map(app, tenants.Ledger, control.Access);
+        AclEndpoints.Map(app, control);
         PolicyEndpoints.Map(app, control);
 
         RouteHandlerBuilder Map(string verb, Func<string, FederationCommand.OfTenant> command) =>

@@ -52,6 +52,9 @@ public abstract partial record FederationCommand
         /// <summary>The tenant's own clusters in other regions.</summary>
         public IReadOnlyList<AddMirrorCluster> MirrorClusters { get; init; } = [];
 
+        /// <summary>Whether the cluster has allow.everyone.if.no.acl.found=true.</summary>
+        public bool AllowsEveryone { get; init; }
+
         /// <inheritdoc cref="FederatedCluster.Excluded"/>
         public string? Excluded { get; init; }
     }
@@ -110,7 +113,11 @@ public abstract partial record FederationCommand
     }
 
     /// <summary>Adds and removes ACLs of a tenant. Adding an ACL that exists, or removing one that does not, changes nothing.</summary>
-    public sealed record ChangeAcls(string Tenant, IReadOnlyList<Acl> Added, IReadOnlyList<Acl> Removed) : OfTenant(Tenant);
+    public sealed record ChangeAcls(string Tenant, IReadOnlyList<Acl> Added, IReadOnlyList<Acl> Removed) : OfTenant(Tenant)
+    {
+        /// <summary>The tenant's new default. Null: it stays, and the tenant's first ACL sets <see cref="AclDefault.Deny"/>.</summary>
+        public AclDefault? Default { get; init; }
+    }
 
     /// <summary>Sets and removes rules for a tenant's topics: all of them or none.</summary>
     /// <param name="Topic">The topic; empty: all topics that do not have the same rule themselves.</param>

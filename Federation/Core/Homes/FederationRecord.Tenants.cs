@@ -77,7 +77,7 @@ public abstract partial record FederationRecord
     /// <summary>A credential was revoked.</summary>
     public sealed record CredentialRevoked(string Tenant, string Name) : OfTenant(Tenant);
 
-    /// <summary>ACLs of a tenant were added and removed.</summary>
+    /// <summary>Entries of a tenant's <see cref="AclSet.Stored"/> were added and removed.</summary>
     public sealed record AclsChanged(string Tenant, IReadOnlyList<Acl> Added, IReadOnlyList<Acl> Removed) : OfTenant(Tenant);
 
     /// <summary>The rules for one topic of a tenant, or with the empty name for all its topics, are now these.</summary>

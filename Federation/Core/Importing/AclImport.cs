@@ -4,16 +4,11 @@ using Federation.Core.Tenancy.Acls;
 namespace Federation.Core.Importing;
 
 /// <summary>
-/// Turns the ACLs of a Kafka cluster into a tenant's, so that no principal gains a right. A tenant's resource without ACLs is open, so leaving out an ACL is not
+/// Turns the ACLs of a Kafka cluster into a tenant's, so that no principal gains a right. If resources without ACLs are open, leaving out an ACL is not
 /// enough: its resource has to stay closed, and a Deny has to be replaced by a wider one. Pure.
 /// </summary>
 internal sealed class AclImport(string tenant, AuthorizerSettings settings, ImportNotes notes)
 {
-    /// <summary>The principal of ACLs that only close resources. They deny, so a client that has this name gains nothing.</summary>
-    public const string Nobody = Acl.UserPrefix + "deny-if-no-acl-found";
-
-    private static readonly AclResource[] Types = [AclResource.Topic, AclResource.Group, AclResource.TransactionalId, AclResource.Cluster];
-
     private readonly List<Acl> _acls = [];
 
     /// <summary>The tenant's ACLs.</summary>
@@ -22,13 +17,13 @@ internal sealed class AclImport(string tenant, AuthorizerSettings settings, Impo
         if (contents.Acls is null)
         {
             notes.Add(
-                null, "The cluster has no authorizer, so the tenant has no ACLs, and each of its credentials may do everything.",
+                null, "The cluster has no authorizer, so the tenant has no ACLs, and each of its credentials may use all topics and groups.",
                 $"`fed acl add --tenant {tenant}` restricts them.");
             return [];
         }
 
         NoteSettings(contents);
-        _acls.AddRange(settings.AllowsEveryone ? [] : Types.Select(static type => Closing(Every(type))));
+        _acls.AddRange(settings.AllowsEveryone ? [] : BuiltInAcls.Types.Select(static type => Closing(Every(type))));
         foreach (var acl in contents.Acls)
         {
             Add(acl);
@@ -47,7 +42,7 @@ internal sealed class AclImport(string tenant, AuthorizerSettings settings, Impo
 
     private static string Text(Acl acl) => $"ACL {acl.Describe()}";
 
-    private static Acl Closing(Target target) => target.Grant(Nobody, AclPermission.Deny);
+    private static Acl Closing(Target target) => target.Grant(BuiltInAcls.Nobody, AclPermission.Deny);
 
     private static Target Every(AclResource type) => new(type, type == AclResource.Cluster ? Acl.ClusterName : Acl.Wildcard, AclPattern.Literal);
 
@@ -71,7 +66,7 @@ internal sealed class AclImport(string tenant, AuthorizerSettings settings, Impo
 
     private void Add(Acl acl)
     {
-        if (!Types.Contains(acl.Resource))
+        if (!BuiltInAcls.Types.Contains(acl.Resource))
         {
             notes.Add(
                 Text(acl), "Not imported: gateways have no delegation tokens, and check only topics, groups, transactional ids and the cluster.",

@@ -44,7 +44,7 @@ public sealed record ImportPlan(
 
         var credentials = CredentialsFor(command, contents.ScramUsers.Concat(settings.SuperUsers.Select(UserOf)), present, notes);
         return new(
-            command with { Excluded = contents.Excluded },
+            command with { Excluded = contents.Excluded, AllowsEveryone = settings.AllowsEveryone },
             [.. contents.Topics.Where(static topic => !topic.IsReserved).OrderBy(static topic => topic.Name, StringComparer.Ordinal)],
             [.. contents.Groups.Where(static group => !group.IsReserved).Select(static group => group.Name).Distinct().Order(StringComparer.Ordinal)],
             credentials,
@@ -97,7 +97,7 @@ public sealed record ImportPlan(
     {
         var existing = present?.Credentials.Values.ToList() ?? [];
         var (byPrincipal, taken) = (existing.ToLookup(static credential => credential.Principal), existing.Select(static credential => credential.Name).ToHashSet());
-        var principals = command.Acls.Where(static acl => acl.Principal != AclImport.Nobody).Select(static acl => UserOf(acl.Principal))
+        var principals = command.Acls.Where(static acl => acl.Principal != BuiltInAcls.Nobody).Select(static acl => UserOf(acl.Principal))
             .Concat(command.Quotas.Select(static quota => quota.Application)).Concat(users).Where(static user => user is not ("" or QuotaImport.Each)).Distinct()
 
             // Principals that can keep their names choose first.

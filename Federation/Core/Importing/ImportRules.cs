@@ -3,6 +3,7 @@ using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Acls;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -55,7 +56,12 @@ public static class ImportRules
             return created;
         }
 
-        var acls = TenantRules.Decide(TenantRules.Apply(image, account), new FederationCommand.ChangeAcls(import.Tenant, import.Acls, []), now);
+        // A cluster that denies by default comes with ACLs that close all resources. Deny would also make its user admin a super user.
+        var change = new FederationCommand.ChangeAcls(import.Tenant, import.Acls, [])
+        {
+            Default = import.AllowsEveryone || import.Acls.Count > 0 ? AclDefault.Allow : null,
+        };
+        var acls = AclRules.Decide(AclSet.Empty, change);
         if (acls.Reply.Error != FederationError.None)
         {
             return new([], acls.Reply with { Message = $"the cluster's {import.Acls.Count} ACLs cannot be imported: {acls.Reply.Message}" });

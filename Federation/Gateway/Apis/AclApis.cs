@@ -50,14 +50,32 @@ internal sealed class CreateAclsApi : GatewayApi<CreateAclsRequest, CreateAclsRe
         var acls = request.Creations.ConvertAll(static c => new Acl(
             (AclResource)c.ResourceType, c.ResourceName, (AclPattern)c.ResourcePatternType, c.Principal, c.Host, (AclOperation)c.Operation, (AclPermission)c.PermissionType));
         var valid = acls.Where(static acl => acl.WhyInvalid() is null).ToList();
+        var change = new FederationCommand.ChangeAcls(r.Tenant.Names.Tenant.Name, valid, []);
         var (error, reason) = valid.Count == 0 ? (ErrorCode.None, null)
-            : await r.ExecuteAsync(new FederationCommand.ChangeAcls(r.Tenant.Names.Tenant.Name, valid, [])).ConfigureAwait(false);
+            : WhyLockout(r.Connection, change) is { } lockout ? (ErrorCode.PolicyViolation, lockout)
+            : await r.ExecuteAsync(change).ConfigureAwait(false);
         return r.Write(new CreateAclsResponse
         {
             Results = acls.ConvertAll(acl => acl.WhyInvalid() is { } why
                 ? new CreateAclsResponse.AclCreationResult { ErrorCode = (short)ErrorCode.InvalidRequest, ErrorMessage = why }
                 : new CreateAclsResponse.AclCreationResult { ErrorCode = (short)error, ErrorMessage = reason }),
         });
+    }
+
+    /// <summary>Kafka's protocol has no confirmation, so a first ACL that locks out applications is refused.</summary>
+    private static string? WhyLockout(TenantConnection connection, FederationCommand.ChangeAcls change)
+    {
+        if (connection is not { Acls: { Default: null } before, Image: { } image })
+        {
+            return null;
+        }
+
+        var applications = connection.Tenant.Applications.Read().Where(static one => one.Connections > 0)
+            .Concat(Lockout.Recent(image, change.Tenant, connection.Clock.WallMs));
+        return Lockout.Describe(image, change.Tenant, AclRules.After(before, change), applications) is { } lockout
+            ? $"With its first ACL, {lockout}. Add their ACLs in the same request, or let an operator confirm: "
+                + $"`fed acl default deny --tenant {change.Tenant} --yes`."
+            : null;
     }
 }
 

@@ -221,7 +221,18 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
         // Fetches are most of a reader's requests, and only ACLs can refuse them.
         var attached = api is ApiKey.Fetch or ApiKey.ShareFetch ? AttachedTopics.None : connection.Tenant.Attachments.Granted;
         var acls = connection.Acls;
-        return acls.IsEmpty && attached.IsEmpty ? null
-            : new(acls, connection.AclPrincipal, connection.Host, connection.Tenant.NameOf, connection.OtherNameOf) { Attached = attached };
+        if (acls.AllowsAll && attached.IsEmpty && !RequestAccess.Manages(api))
+        {
+            return null;
+        }
+
+        return new(acls, connection.AclPrincipal, connection.Host, connection.Tenant.NameOf, connection.OtherNameOf)
+        {
+            Attached = attached,
+
+            // The tenant of the development ports begins without a credential, so its clients stand for its admin.
+            IsOwner = acls.AllowsAll && connection.AclPrincipal == Acl.UserPrefix + TenantConnection.Anonymous
+                && connection.TenantName == Kernel.Ids.TenantId.Development.Name,
+        };
     }
 }

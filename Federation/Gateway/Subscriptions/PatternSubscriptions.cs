@@ -85,7 +85,7 @@ internal sealed class PatternSubscriptions
     /// <summary>A hash of what decides a member's topics beside its expression: the topics that it names, and its ACLs.</summary>
     private static string ScopeOf(TenantConnection connection, Subscription subscription)
     {
-        var principal = connection.Acls is { IsEmpty: false } ? connection.AclPrincipal : "";
+        var principal = connection.Acls is { AllowsAll: false } ? connection.AclPrincipal : "";
         var host = connection.Acls is { NamesHosts: true } ? connection.Host : "";
         string[] parts = [principal, host, .. subscription.Names.Order(StringComparer.Ordinal)];
         return Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(parts.Select(static p => $"{p.Length}:{p}")))));

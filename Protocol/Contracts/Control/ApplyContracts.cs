@@ -53,6 +53,9 @@ public sealed record TenantWish
     /// <summary>All ACLs of the tenant. Other ACLs are removed.</summary>
     public AclBody[]? Acls { get; init; }
 
+    /// <summary>What applies to resources without ACLs: allow or deny. Absent: it stays, and the tenant's first ACL sets deny.</summary>
+    public string? AclDefault { get; init; }
+
     /// <summary>All rules for the tenant's topics, as in <see cref="SetPolicyBody.Rules"/>. Other rules are removed, but not those of single topics.</summary>
     public Dictionary<string, string>? Policies { get; init; }
 

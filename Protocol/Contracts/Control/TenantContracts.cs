@@ -41,6 +41,9 @@ public sealed record TenantResource
     /// <summary>Only for an imported tenant, in the answer of `GET /v1/tenants/{tenant}?direct=true`.</summary>
     public DirectClientList? Direct { get; init; }
 
+    /// <inheritdoc cref="AclList.Default"/>
+    public string? AclDefault { get; init; }
+
     /// <summary>The number of federated topics.</summary>
     public required int Topics { get; init; }
 
@@ -218,9 +221,22 @@ public sealed record AclBody
     public string? Permission { get; init; }
 }
 
+/// <summary>Body of `POST /v1/tenants/{tenant}/acls/default`.</summary>
+public sealed record AclDefaultBody
+{
+    /// <summary>What applies to resources without ACLs: allow or deny.</summary>
+    public string? Default { get; init; }
+}
+
 /// <summary>A tenant's ACLs.</summary>
 public sealed record AclList(AclBody[] Acls)
 {
+    /// <summary>What applies to resources without ACLs: allow or deny. Absent: they are open, and the first ACL sets deny.</summary>
+    public string? Default { get; init; }
+
+    /// <summary>With the default allow: the resources that stay closed although ACLs were removed; absent for none.</summary>
+    public string[]? Closed { get; init; }
+
     /// <inheritdoc cref="PageResource"/>
     public PageResource? Page { get; init; }
 }
@@ -242,6 +258,7 @@ public sealed record AclList(AclBody[] Acls)
 [JsonSerializable(typeof(CredentialResource[]))]
 [JsonSerializable(typeof(IssuedCredential))]
 [JsonSerializable(typeof(AclBody))]
+[JsonSerializable(typeof(AclDefaultBody))]
 [JsonSerializable(typeof(AclList))]
 [JsonSerializable(typeof(SetPolicyBody))]
 [JsonSerializable(typeof(PolicyList))]

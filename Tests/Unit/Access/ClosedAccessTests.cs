@@ -2,6 +2,7 @@ using System.Text;
 using Federation.Control.Http;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Acls;
 using Tests.Unit.Cli;
 
 namespace Tests.Unit.Access;
@@ -72,6 +73,7 @@ public sealed class ClosedAccessTests(OperatorWorld world)
     public async Task Parking_and_replaying_follow_the_ACLs()
     {
         var alice = world.As("alice");
+        await alice.ControlAsync("/v1/tenants/acme/acls/default", new { @default = "allow" });
         await alice.ControlAsync("/v1/tenants/acme/acls",
             new { resourceType = "topic", name = "vault", principal = "x", operation = "all" });
         (await alice.JsonAsync("POST", "/v1/dead-letters/dlq.orders/replay", new { positions = new[] { First }, to = "vault" }))
@@ -100,6 +102,7 @@ public sealed class ClosedAccessTests(OperatorWorld world)
     [InlineData("utf-16")]
     public async Task The_audit_log_has_the_parsed_command(string charset)
     {
+        await world.As("alice").ControlAsync("/v1/tenants/acme/acls/default", new { @default = "allow" });
         await PostAsync("/v1/tenants/acme/acls", $$"""
             {"resourceType":"group","name":"acl-{{charset}}{{new string('x', 200)}}","PATTERNTYPE":"prefixed",
              "principal":"{{new string('y', 200)}}","host":"192.0.2.1","host":"192.0.2.7","operation":"read"}
@@ -120,12 +123,13 @@ public sealed class ClosedAccessTests(OperatorWorld world)
         const string Name = "g\e[2J\u202E\nforged";
         await using var api = await ControlApi.StartAsync();
         api.Ledger.Execute(new FederationCommand.NoteUses(20_000, [new("acme", UseKind.Commit, Name)]));
-        var acl = new { resourceType = "group", name = Name, principal = "x", operation = "read" };
-        await world.As("alice").ControlAsync("/v1/tenants/acme/acls", acl);
+        var acl = new Acl(AclResource.Group, Name, AclPattern.Literal, "User:x", "*", AclOperation.Read, AclPermission.Allow);
+        api.Ledger.Execute(new FederationCommand.ChangeAcls("acme", [acl], []));
+        var acls = await Fed.RunProgramAsync("FED_URL", $"{api.Url}", "acl", "list", "--tenant", "acme");
         string[] outputs =
         [
             (await Fed.RunProgramAsync("FED_URL", $"{api.Url}", "tenant", "show", "acme")).Output,
-            await FedAsync("acl", "list", "--tenant", "acme"), await FedAsync("group", "describe", "x\e[2J\u202E"),
+            acls.Output + acls.Errors, await FedAsync("group", "describe", "x\e[2J\u202E"),
         ];
         Assert.All(outputs, static text =>
         {

@@ -62,6 +62,7 @@ public sealed class RecordAccessTests(OperatorWorld world)
         var (alice, vera, first) = (world.As("alice"), world.With(await world.PassAsync("vera", "acme")), new { partition = 0, offset = 0 });
         await alice.ControlAsync("/v1/topics", new { name = "salaries" });
         await world.With(await world.PassAsync("alice", "acme")).WriteAsync("salaries", "much");
+        await alice.ControlAsync("/v1/tenants/acme/acls/default", new { @default = "allow" });
         await AllowAsync("payroll");
         Assert.Equal(403, (await vera.ReadAsync("salaries")).Status);
         (await world.As("vera").JsonAsync("POST", "/v1/dead-letters/salaries/read", first)).IsRefused(403, "do not let operator:vera read");

@@ -103,6 +103,7 @@ internal static class RouteRights
         [Right.ManageAccess] =
         [
             "POST /v1/mirrors/verify", "POST /v1/tenants/{tenant}/acls", "POST /v1/tenants/{tenant}/acls/remove",
+            "POST /v1/tenants/{tenant}/acls/default",
             "POST /v1/tenants/{tenant}/credentials", "DELETE /v1/tenants/{tenant}/credentials/{name}",
             "POST /v1/tenants/{tenant}/credentials/{name}/rotate", "POST /v1/tenants/{tenant}/passwords",
             "DELETE /v1/topics/{name}/grants/{reader}", "DELETE /v1/tenants/{tenant}/attachments/{alias}",

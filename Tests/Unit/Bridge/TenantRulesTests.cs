@@ -53,7 +53,7 @@ public sealed class TenantRulesTests(BridgeWorld world)
         var (writer, reader) = (Connect(way, await world.CredentialAsync(tenant, "writer")), Connect(way, await world.CredentialAsync(tenant, "reader")));
         await reader.Caller.WriteAsync("orders", "a");
         await writer.Caller.WriteAsync("secret", "s");
-        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "admin", "--operation", "all", "--topic", "*");
+        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "admin", "--operation", "all", "--topic", "*", "--yes");
         await AclAsync("writer", "write");
         await AclAsync("reader", "read");
 
@@ -85,7 +85,7 @@ public sealed class TenantRulesTests(BridgeWorld world)
         Assert.Equal(0, (int)(await one.PostAsync("topics/orders/records", "a", ("Idempotency-Key", "1"))).Ok()["offset"]!);
         Assert.Equal(1, (int)(await other.PostAsync("topics/orders/records", "a", ("Idempotency-Key", "1"))).Ok()["offset"]!);
 
-        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "one", "--operation", "write", "--topic", "orders");
+        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "one", "--operation", "write", "--topic", "orders", "--yes");
         var body = $$"""{"value_schema":{{JsonSerializer.Serialize("\"string\"")}},"records":[{"value":"a"}]}""";
         (await one.V2Async("orders", "avro", body)).Ok();
         var refused = await other.V2Async("orders", "avro", body);

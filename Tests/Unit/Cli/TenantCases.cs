@@ -7,6 +7,7 @@ internal static class TenantCases
     public static readonly string[] One =
     [
         "acl add --principal p --operation read --topic t", "acl remove --principal p --operation read --topic t", "acl list",
+        "acl default deny",
         "bundle create b --prefix b-", "bundle describe b", "bundle alter b --mirror us", "bundle move b --to us", "bundle delete b --yes",
         "clients switch --to us", "clients standby us", "clients follow on",
         "credential create c", "credential rotate c", "credential import --from-cluster", "credential revoke c",

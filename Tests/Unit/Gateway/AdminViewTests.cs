@@ -137,7 +137,7 @@ public class AdminViewTests
     {
         var ledger = Accounts.Ledger();
         var acl = new Acl(AclResource.Topic, "hidden", AclPattern.Prefixed, "User:owner", "*", AclOperation.All, AclPermission.Allow);
-        ledger.Do(new FederationCommand.ChangeAcls("demo", [acl], []));
+        ledger.Do(new FederationCommand.ChangeAcls("demo", [acl], []) { Default = AclDefault.Allow });
         return new LedgerView(ledger);
     }
 

@@ -35,6 +35,9 @@ internal sealed class LedgerRequests
             _ledger.Do(new FederationCommand.CreateCredential(tenant, name, name, Accounts.Secrets("secretForTests")));
         }
 
+        var manages = new Acl(
+            AclResource.Cluster, Acl.ClusterName, AclPattern.Literal, "User:ANONYMOUS", "*", AclOperation.All, AclPermission.Allow);
+        _ledger.Do(new FederationCommand.ChangeAcls(Tenant, [manages], []));
         _start = _ledger.Image;
     }
 

@@ -173,5 +173,8 @@ public sealed class NewGroupTypesTests(RealClusterTests.Region region) : IClassF
 
     /// <summary>Only another user may use the topic from now on.</summary>
     private void Reserve(string topic) =>
-        _ledger.Do(new FederationCommand.ChangeAcls("demo", [new(AclResource.Topic, topic, AclPattern.Literal, "User:admin", Acl.Wildcard, AclOperation.All, AclPermission.Allow)], []));
+        _ledger.Do(new FederationCommand.ChangeAcls("demo", [new(AclResource.Topic, topic, AclPattern.Literal, "User:admin", Acl.Wildcard, AclOperation.All, AclPermission.Allow)], [])
+        {
+            Default = AclDefault.Allow,
+        });
 }

@@ -23,6 +23,8 @@ public sealed class RepeatedChangesTests : IAsyncLifetime, IFederationView
     private const sbyte Sha256 = 1;
     private const sbyte Sha512 = 2;
     private static readonly Acl Reads = new(AclResource.Topic, "app", AclPattern.Literal, "User:app", "*", AclOperation.Read, AclPermission.Allow);
+    private static readonly Acl Manages = new(
+        AclResource.Cluster, Acl.ClusterName, AclPattern.Literal, "User:ANONYMOUS", "*", AclOperation.Alter, AclPermission.Allow);
 
     private readonly FederationLedger _ledger = Accounts.Ledger();
     private readonly FakeBroker _broker = new();
@@ -111,15 +113,15 @@ public sealed class RepeatedChangesTests : IAsyncLifetime, IFederationView
     {
         _ledger.Do(new FederationCommand.CreateCredential("demo", "app", "app", Accounts.Secrets("old")));
         Assert.Equal(ErrorCode.None, await RemoveAsync(Sha512));
-        _ledger.Do(new FederationCommand.ChangeAcls("demo", [Reads], []));
+        _ledger.Do(new FederationCommand.ChangeAcls("demo", [Reads, Manages], []));
         Assert.Equal(1, await DeleteAclsAsync());
-        Assert.Empty(_ledger.Image.Tenants.Find("demo")!.Acls.All);
+        Assert.Equal([Manages], _ledger.Image.Tenants.Find("demo")!.Acls.All);
     }
 
     [Fact]
     public async Task Only_the_request_that_removed_an_ACL_reports_it()
     {
-        Do(new FederationCommand.ChangeAcls("demo", [Reads], []));
+        Do(new FederationCommand.ChangeAcls("demo", [Reads, Manages], []));
         Assert.Equal([0, 1], (await TogetherAsync(DeleteAclsAsync, DeleteAclsAsync)).Order());
         Assert.Equal(0, await DeleteAclsAsync());
     }

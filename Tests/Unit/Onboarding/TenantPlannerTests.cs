@@ -43,7 +43,7 @@ public sealed class TenantPlannerTests
         Assert.Equal(
             [
                 "tenant", "quota connections", "quota fetch", "quota partitions", "quota produce", "quota requests", "quota storage", "quota topic-changes", "topic orders",
-                "standby", "ACL Allow User:app Read Topic orders", "credential app",
+                "standby", "ACL Allow User:app Read Topic orders", "acl-default", "credential app",
             ],
             first.Changes.Select(c => c.What));
         Do(ledger, Assert.Single(first.Tenants));

@@ -161,7 +161,7 @@ public sealed class TenantListenerTests : IDisposable
         var (port, balancer) = (Ports.Free(), Ports.Free());
         var (federation, credential) = await StartAsync(
             $"listeners: {{tenants: {{bind: \"127.0.0.1:{port}\", advertise: \"127.0.0.1:{balancer}\", advertise-inside: 127.0.0.1, security: {security}, "
-            + "proxy-protocol: true, proxy-networks: [127.0.0.0/8]} }");
+            + "proxy-protocol: true, proxy-networks: [127.0.0.0/8]} }", restrictsAdmin: true);
         await using (federation)
         {
             Assert.Equal($"127.0.0.1:{balancer}", credential.Bootstrap["eu"]);
@@ -220,7 +220,7 @@ public sealed class TenantListenerTests : IDisposable
 
     /// <summary>Starts a region and creates the tenant acme. The caller disposes the region.</summary>
     /// <param name="gateway">The gateway's settings.</param>
-    private async Task<(FederationHost Federation, IssuedCredential Credential)> StartAsync(string gateway)
+    private async Task<(FederationHost Federation, IssuedCredential Credential)> StartAsync(string gateway, bool restrictsAdmin = false)
     {
         var api = Ports.Free();
         var text = $$$$"""
@@ -241,6 +241,13 @@ public sealed class TenantListenerTests : IDisposable
         var tenant = (await answer.Content.ReadFromJsonAsync(OnboardingJson.Default.OnboardingResource))!;
         Assert.True(tenant.IsComplete, tenant.Problem);
         Assert.Null(tenant.Steps);
+        if (restrictsAdmin)
+        {
+            // With the default deny, admin would keep all rights.
+            using var set = await http.PostAsJsonAsync($"http://127.0.0.1:{api}/v1/tenants/acme/acls/default", new { @default = "allow" });
+            set.EnsureSuccessStatusCode();
+        }
+
         return (federation, tenant.Credential!);
     }
 

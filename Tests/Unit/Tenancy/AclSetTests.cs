@@ -3,7 +3,7 @@ using Federation.Core.Tenancy.Acls;
 
 namespace Tests.Unit.Tenancy;
 
-/// <summary>ACLs decide as Kafka's authorizer does with allow.everyone.if.no.acl.found=true.</summary>
+/// <summary>ACLs decide as Kafka's authorizer does. Here, resources without ACLs are open: see <see cref="DenyByDefaultTests"/>.</summary>
 public class AclSetTests
 {
     private static readonly Acl AliceReads = new(AclResource.Topic, "orders", AclPattern.Literal, "User:alice", "*", AclOperation.Read, AclPermission.Allow);
@@ -102,6 +102,6 @@ public class AclSetTests
         }
 
         ledger.Do(new FederationCommand.ChangeAcls("acme", [], [AliceReads]));
-        Assert.True(ledger.Image.Tenants.Find("acme")!.Acls.IsEmpty);
+        Assert.True(ledger.Image.Tenants.Find("acme")!.Acls.All.IsEmpty);
     }
 }

@@ -94,7 +94,7 @@ public class RegistryTenantsTests
             Assert.True(rights.Allows(RegistryOperation.SubjectRead, SubjectName.Parse(subject)));
             Assert.False(rights.Allows(RegistryOperation.SubjectWrite, SubjectName.Parse(subject)));
         });
-        Assert.True(rights.Allows(RegistryOperation.SubjectWrite, SubjectName.Parse("payments-value")));
+        Assert.False(rights.Allows(RegistryOperation.SubjectWrite, SubjectName.Parse("payments-value")));
     }
 
     [Fact]

@@ -63,6 +63,8 @@ internal static class FormCases
         new("tenants/rotate-credential?tenant=acme&credential=c", "", "POST /v1/tenants/acme/credentials/c/rotate"),
         new("tenants/revoke-credential?tenant=acme&credential=c", "confirmation=c", "DELETE /v1/tenants/acme/credentials/c"),
         new("tenants/add-acl?tenant=acme", "principal=p&operation=read&resource=t", "POST /v1/tenants/acme/acls"),
+        new("tenants/acl-default?tenant=acme", "default=deny&yes=on", "POST /v1/tenants/acme/acls/default?confirm=true",
+            "default:deny", "--yes"),
         new("tenants/remove-acl?tenant=acme", "principal=p&operation=read&resource=t", "POST /v1/tenants/acme/acls/remove"),
         new("tenants/set-policy?tenant=acme", "mirrors=us,ap&data-regions=none&acks=", "POST /v1/tenants/acme/policies",
             "{rules:{mirrors:us,ap,data-regions:none}}", "acme mirrors=us,ap data-regions=none"),

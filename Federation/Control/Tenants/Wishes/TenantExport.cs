@@ -82,7 +82,8 @@ internal sealed class TenantExport
             Bundles = _image.BundlesOf(_account.Id.Name) is { IsEmpty: false } bundles ? [.. bundles.Select(Bundle)] : null,
             Credentials = [.. _account.Credentials.Keys],
             Principals = Principals(),
-            Acls = [.. AclEndpoints.ListOf(_account).Acls.Where(IsValid)],
+            Acls = [.. AclEndpoints.ListOf(_account.Acls.All.Union(_account.Acls.Closed)).Acls.Where(IsValid)],
+            AclDefault = AclChanges.Text(_account.Acls.Default),
             Policies = PoliciesOf("") ?? [],
             TopicPolicies = _account.Policies.Keys.Except(topics.Select(static topic => topic.Name!).Append("")).ToDictionary(static topic => topic, topic => PoliciesOf(topic)!),
         };

@@ -4,7 +4,6 @@ using Federation.Core.Homes;
 using Federation.Core.Importing;
 using Federation.Core.Onboarding;
 using Federation.Core.Tenancy.Accounts;
-using Federation.Core.Tenancy.Acls;
 using Federation.Core.Tenancy.Policies;
 using Kernel;
 using Kernel.Machines;
@@ -122,7 +121,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         Array.ForEach(wish.Topics ?? [], topics.Plan);
         bundles.CheckTopics();
         var standbys = StandbyPlan.Of(draft, wish.Standbys, isNew: account is null);
-        PlanAcls();
+        new AclPlanner(draft).Plan(wish);
         draft.Changes.AddRange(ruleChanges);
         var credentials = PlanCredentials();
 
@@ -213,38 +212,6 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             }
 
             return wanted;
-        }
-
-        void PlanAcls()
-        {
-            if (wish.Acls is null)
-            {
-                return;
-            }
-
-            var wanted = new List<Acl>();
-            for (var i = 0; i < wish.Acls.Length; i++)
-            {
-                if (AclEndpoints.Read(wish.Acls[i] ?? new(), out var why) is { } acls)
-                {
-                    wanted.AddRange(acls);
-                }
-                else
-                {
-                    draft.Problem($"acls/{i}", why!);
-                }
-            }
-
-            var present = account?.Acls.All ?? [];
-            var added = wanted.Distinct().Where(acl => !present.Contains(acl)).ToList();
-            var removed = present.Where(acl => !wanted.Contains(acl)).ToList();
-            var command = new FederationCommand.ChangeAcls(name, added, removed);
-            if (added.Count + removed.Count > 0 && draft.Try("acls", command))
-            {
-                commands.Add(command);
-                added.ForEach(acl => draft.Note(Add, $"ACL {acl.Describe()}"));
-                removed.ForEach(acl => draft.Note(Remove, $"ACL {acl.Describe()}"));
-            }
         }
 
         // The topic is empty for the rules that apply to all topics.

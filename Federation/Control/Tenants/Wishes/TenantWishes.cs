@@ -17,11 +17,17 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
     /// <summary>Less than the region's HTTP front end waits, and than the minute that `fed` waits.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
 
+    private const string Remedy = "Add their ACLs, or write `acl-default: allow`, or confirm with --yes (API: ?confirm=true)";
+
+    private readonly AclChanges _acls = new(control);
+
     /// <summary>Returns the differences, and applies them unless one of them is not possible or the request is a dry run.</summary>
-    public Task<ApplyResult> ApplyAsync(ApplyBody body, CancellationToken cancel) => ApplyAsync(body, caller: null, cancel);
+    public Task<ApplyResult> ApplyAsync(ApplyBody body, CancellationToken cancel) =>
+        ApplyAsync(body, caller: null, isConfirmed: false, cancel);
 
     /// <summary>The same, and notes changes of shared topics for the audit log.</summary>
-    internal async Task<ApplyResult> ApplyAsync(ApplyBody body, Caller? caller, CancellationToken cancel)
+    /// <param name="isConfirmed">Whether new ACLs may lock out connected applications.</param>
+    internal async Task<ApplyResult> ApplyAsync(ApplyBody body, Caller? caller, bool isConfirmed, CancellationToken cancel)
     {
         var wishes = body.Tenants ?? [];
         if (wishes.Length > ApplyBody.MaxTenants)
@@ -41,6 +47,10 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
         await sharing.PlanAsync(wishes, cancel).ConfigureAwait(false);
         var checks = planner.Tenants.SelectMany(tenant => tenant.Settings.Select(settings => CheckAsync(tenant, settings, cancel)));
         planner.Problems.AddRange((await Task.WhenAll(checks).ConfigureAwait(false)).OfType<ApplyProblem>());
+
+        var lockouts = (await Task.WhenAll(planner.Tenants.Select(tenant => LockoutAsync(tenant, cancel))).ConfigureAwait(false))
+            .OfType<ApplyProblem>().ToList();
+        planner.Problems.AddRange(isConfirmed ? [] : lockouts.Select(static one => one with { Message = $"{one.Message}. {Remedy}" }));
 
         var pending = new List<string>(warnings);
         var credentials = new List<IssuedCredential>();
@@ -77,7 +87,11 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
         var policies = planner.Tenants.Where(_ => !body.DryRun && planner.Problems.Count == 0)
             .SelectMany(static tenant => tenant.Commands).OfType<FederationCommand.SetPolicy>();
         var effects = await Task.WhenAll(policies.Select(set => PolicyWarnings.FindAsync(control, set, cancel))).ConfigureAwait(false);
-        string[] all = [.. planner.Warnings, .. ofStandbys, .. effects.SelectMany(static some => some), .. ofSharing];
+        string[] all =
+        [
+            .. planner.Warnings, .. ofStandbys, .. effects.SelectMany(static some => some), .. ofSharing,
+            .. lockouts.Select(static one => one.Message),
+        ];
         return Answer(planner.Changes, planner.Problems, pending, credentials) with { Warnings = all.Length > 0 ? all : null };
     }
 
@@ -109,6 +123,10 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             .SelectMany(topic => ActiveActiveTopic.TopicsOf(image, wish!.Name ?? "", topic.Name ?? ""))).Select(static topic => topic.ClusterName).ToHashSet(StringComparer.Ordinal);
         return control.CurrentSettings.ReadAsync(topic => names.Contains(topic.ClusterName), cancel);
     }
+
+    private async Task<ApplyProblem?> LockoutAsync(PlannedTenant tenant, CancellationToken cancel) =>
+        tenant.Commands.OfType<FederationCommand.ChangeAcls>().FirstOrDefault() is { } change
+        && await _acls.LockoutAsync(change, cancel).ConfigureAwait(false) is { } lockout ? new(tenant.Index, "acls", lockout) : null;
 
     /// <summary>Only the home's cluster knows which settings and values it accepts. If it does not answer, the change fails later, as pending.</summary>
     private async Task<ApplyProblem?> CheckAsync(PlannedTenant tenant, PlannedSettings settings, CancellationToken cancel)
@@ -157,7 +175,9 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
 
         foreach (var command in tenant.Commands.Where(static command => !NeedsRegions(command)))
         {
-            Note(await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false), tenant, "change", pending);
+            var reply = command is FederationCommand.ChangeAcls acls ? await _acls.ExecuteAsync(acls, cancel).ConfigureAwait(false)
+                : await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
+            Note(reply, tenant, "change", pending);
         }
 
         // No client knows a new tenant yet.

@@ -55,7 +55,7 @@ public static class TenantRules
                 ? Accept(new FederationRecord.CredentialRevoked(revoke.Tenant, revoke.Name))
                 : NoCredential(account, revoke.Name),
             FederationCommand.ImportPassword import => ImportedPasswordRules.Decide(image, account, import),
-            FederationCommand.ChangeAcls change => Change(account, change),
+            FederationCommand.ChangeAcls change => AclRules.Decide(account.Acls, change),
             FederationCommand.SetPolicy set => PolicyRules.Decide(image, account, set),
             FederationCommand.OfClients clients => Clients.ClientRules.Decide(image, account, clients, now),
             FederationCommand.OfDrill drill => Drills.DrillRules.Decide(image, drill, now),
@@ -202,23 +202,6 @@ public static class TenantRules
 
     private static Decision<FederationRecord, FederationReply> Change(TenantAccount account, TenantState state) =>
         account.State == state ? Accept() : Accept(new FederationRecord.TenantStateChanged(account.Id.Name, state));
-
-    private static Decision<FederationRecord, FederationReply> Change(TenantAccount account, FederationCommand.ChangeAcls change)
-    {
-        if (change.Added.Select(static acl => acl.WhyInvalid()).FirstOrDefault(static why => why is not null) is { } why)
-        {
-            return Refuse(FederationError.Invalid, why);
-        }
-
-        var added = change.Added.Where(acl => !account.Acls.All.Contains(acl)).Distinct().ToList();
-        var removed = change.Removed.Where(account.Acls.All.Contains).Distinct().ToList();
-        var absent = change.Removed.Except(removed).ToList();
-        return account.Acls.All.Count - removed.Count + added.Count > AclSet.MaxAcls
-            ? Refuse(FederationError.Invalid, $"a tenant has at most {AclSet.MaxAcls} ACLs: use prefixed ones")
-            : new(
-                added.Count + removed.Count == 0 ? [] : [new FederationRecord.AclsChanged(change.Tenant, added, removed)],
-                new FederationReply(FederationError.None) { AbsentAcls = absent.Count == 0 ? null : absent });
-    }
 
     private static Decision<FederationRecord, FederationReply> Delete(FederationImage image, TenantAccount account, FederationCommand.DeleteTenant delete)
     {

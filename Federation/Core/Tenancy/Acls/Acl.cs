@@ -81,6 +81,9 @@ public sealed record Acl(
     public const string EveryUser = "User:*";
     public const string ClusterName = "kafka-cluster";
 
+    /// <summary>The principal of a tenant's first credential.</summary>
+    public const string Admin = "User:admin";
+
     /// <summary>The ACL in one line, for operators.</summary>
     public string Describe() => $"{Permission} {Principal} {Operation} {Resource} {Name}{(Pattern == AclPattern.Prefixed ? "*" : "")}{(Host == Wildcard ? "" : $" from {Host}")}";
 

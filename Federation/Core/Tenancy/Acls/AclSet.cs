@@ -4,15 +4,15 @@ using System.Net;
 namespace Federation.Core.Tenancy.Acls;
 
 /// <summary>
-/// The ACLs of one tenant, evaluated like Kafka's authorizer with allow.everyone.if.no.acl.found=true. A resource without ACLs is open to all principals of the
-/// tenant. For a resource with ACLs, a principal needs an ACL that allows the operation, and none that denies it. Immutable.
+/// The ACLs of one tenant, evaluated like Kafka's authorizer: a principal needs an ACL that allows the operation, and none that denies it.
+/// <see cref="Default"/> decides about resources without ACLs. Immutable.
 /// </summary>
 public sealed class AclSet
 {
     public const int MaxAcls = 10_000;
     public const int MaxNameChars = 249;
 
-    /// <summary>No ACLs: everything is allowed.</summary>
+    /// <summary>A tenant before its first ACL.</summary>
     public static readonly AclSet Empty = new(ImmutableHashSet<Acl>.Empty);
 
     // Indexed by type, pattern and name, because a tenant may have thousands of ACLs and every request is checked.
@@ -21,7 +21,13 @@ public sealed class AclSet
 
     private AclSet(ImmutableHashSet<Acl> all)
     {
-        All = all;
+        Stored = all;
+        All = all.Except(all.Where(BuiltInAcls.Contains));
+        Count = All.Count + all.Count(BuiltInAcls.Closes);
+        HasAdmin = Array.TrueForAll(BuiltInAcls.DenyByDefault, all.Contains);
+        var isAllClosed = Array.TrueForAll(BuiltInAcls.CloseAll, one => all.Contains(one) || all.Contains(BuiltInAcls.Listed(one)));
+        Default = HasAdmin || isAllClosed ? AclDefault.Deny : all.IsEmpty ? null : AclDefault.Allow;
+        AllowsAll = Count == 0 && !HasAdmin;
         NamesHosts = all.Any(static acl => acl.Host != Acl.Wildcard);
         foreach (var acl in all)
         {
@@ -43,14 +49,38 @@ public sealed class AclSet
     /// <summary>All ACLs, in no particular order.</summary>
     public ImmutableHashSet<Acl> All { get; }
 
-    public bool IsEmpty => All.IsEmpty;
+    /// <summary>What the ledger stores: <see cref="All"/> and the <see cref="BuiltInAcls"/>.</summary>
+    public ImmutableHashSet<Acl> Stored { get; }
+
+    /// <summary>Null before the tenant's first ACL: all resources are open, and that ACL will set <see cref="AclDefault.Deny"/>.</summary>
+    public AclDefault? Default { get; }
+
+    /// <summary>Whether <see cref="Allows"/> is always true.</summary>
+    public bool AllowsAll { get; }
+
+    /// <summary>Whether <see cref="Acl.Admin"/> is a super user. Neither an upgrade nor an import makes it one.</summary>
+    internal bool HasAdmin { get; }
+
+    /// <summary>The ACLs and the closed resources, for <see cref="MaxAcls"/>.</summary>
+    internal int Count { get; }
+
+    /// <summary>The resources that stay closed although their ACLs were removed, each as an ACL with the same effect.</summary>
+    internal IEnumerable<Acl> Closed => Stored.Where(BuiltInAcls.Closes).Select(BuiltInAcls.Listed);
 
     /// <summary>Whether what a principal may do can depend on the client's address.</summary>
     public bool NamesHosts { get; }
 
-    public AclSet With(IEnumerable<Acl> added) => new(All.Union(added));
+    public AclSet With(IEnumerable<Acl> added) => Changed(Stored.Union(added));
 
-    public AclSet Without(IEnumerable<Acl> removed) => All.Except(removed) is { IsEmpty: false } left ? new(left) : Empty;
+    public AclSet Without(IEnumerable<Acl> removed) => Changed(Stored.Except(removed));
+
+    /// <summary>
+    /// Whether a principal may change ACLs, passwords or quotas, with which it could give itself any right. A cluster without ACLs is not
+    /// open for that: only <see cref="Acl.Admin"/> may.
+    /// </summary>
+    public bool AllowsToManage(string principal, string host, AclOperation operation) => About(AclResource.Cluster, Acl.ClusterName).Any()
+        ? Allows(principal, host, operation, AclResource.Cluster, Acl.ClusterName)
+        : principal == Acl.Admin;
 
     /// <summary>Whether a principal may do something with a resource.</summary>
     /// <param name="principal">The principal, including "User:".</param>
@@ -58,7 +88,7 @@ public sealed class AclSet
     /// <param name="otherName">A second name of the resource. ACLs for either name apply.</param>
     public bool Allows(string principal, string host, AclOperation operation, AclResource resource, string name, string? otherName = null)
     {
-        if (IsEmpty)
+        if (AllowsAll || (HasAdmin && principal == Acl.Admin))
         {
             return true;
         }
@@ -101,6 +131,8 @@ public sealed class AclSet
         allowed == wanted || allowed == AclOperation.All
         || (wanted == AclOperation.Describe && allowed is (AclOperation.Read or AclOperation.Write or AclOperation.Delete or AclOperation.Alter))
         || (wanted == AclOperation.DescribeConfigs && allowed == AclOperation.AlterConfigs);
+
+    private AclSet Changed(ImmutableHashSet<Acl> stored) => stored.Count == Stored.Count ? this : new(stored);
 
     private IEnumerable<List<Acl>> About(AclResource resource, string name)
     {

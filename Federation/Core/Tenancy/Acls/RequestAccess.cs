@@ -35,6 +35,13 @@ public sealed partial class RequestAccess(
     /// <summary>The tenant's attached topics. Whatever the ACLs say, clients may only read and describe them.</summary>
     internal AttachedTopics Attached { get; init; } = AttachedTopics.None;
 
+    /// <summary>Whether the client may change ACLs, passwords and quotas without an ACL.</summary>
+    internal bool IsOwner { get; init; }
+
+    /// <summary>Whether requests of an API need a permission even in a tenant without ACLs.</summary>
+    internal static bool Manages(ApiKey api) =>
+        api is ApiKey.CreateAcls or ApiKey.DeleteAcls or ApiKey.AlterUserScramCredentials or ApiKey.AlterClientQuotas;
+
     /// <summary>Whether the client may do something with a resource of its tenant.</summary>
     public bool May(AclOperation operation, AclResource resource, string name) => !IsOnlyForOwner(operation, resource, name)
         && acls.Allows(principal, host, operation, resource, name, resource == AclResource.Topic ? otherTopicName?.Invoke(name) : null);
@@ -106,8 +113,8 @@ public sealed partial class RequestAccess(
         AlterPartitionReassignmentsRequest reassign => Take(reassign),
         DescribeAclsRequest or DescribeUserScramCredentialsRequest => Cluster(AclOperation.Describe),
         DescribeClientQuotasRequest => Cluster(AclOperation.DescribeConfigs),
-        AlterClientQuotasRequest => Cluster(AclOperation.AlterConfigs),
-        CreateAclsRequest or DeleteAclsRequest or AlterUserScramCredentialsRequest => Cluster(AclOperation.Alter),
+        AlterClientQuotasRequest => Manage(AclOperation.AlterConfigs),
+        CreateAclsRequest or DeleteAclsRequest or AlterUserScramCredentialsRequest => Manage(AclOperation.Alter),
         _ => throw new WireFormatException($"{request.GetType().Name} has no rule about who may send it"),
     };
 
@@ -129,6 +136,17 @@ public sealed partial class RequestAccess(
         && operation is not (AclOperation.Read or AclOperation.Describe or AclOperation.DescribeConfigs) && IsShared(name);
 
     private ErrorCode Cluster(AclOperation operation) => Demand(operation, AclResource.Cluster, Acl.ClusterName, ErrorCode.ClusterAuthorizationFailed);
+
+    private ErrorCode Manage(AclOperation operation)
+    {
+        if (IsOwner || acls.AllowsToManage(principal, host, operation))
+        {
+            return ErrorCode.None;
+        }
+
+        _denied = new(principal, operation, AclResource.Cluster, Acl.ClusterName);
+        return ErrorCode.ClusterAuthorizationFailed;
+    }
 
     private ErrorCode Group(AclOperation operation, string group) => Demand(operation, AclResource.Group, group, ErrorCode.GroupAuthorizationFailed);
 

@@ -7,8 +7,13 @@ internal static class AclCalls
         ControlCall.Get($"/v1/tenants/{tenant}/acls", TenantJson.Default.AclList).With("search", search).With("offset", offset)
             .With("limit", limit);
 
-    public static ControlCall<AclList> Add(string tenant, AclBody body) =>
-        ControlCall.Post($"/v1/tenants/{tenant}/acls", TenantJson.Default.AclList).WithBody(body, TenantJson.Default.AclBody);
+    public static ControlCall<AclList> Add(string tenant, AclBody body, bool confirm) =>
+        ControlCall.Post($"/v1/tenants/{tenant}/acls", TenantJson.Default.AclList).WithBody(body, TenantJson.Default.AclBody)
+            .With("confirm", confirm);
+
+    public static ControlCall<AclList> SetDefault(string tenant, string? value, bool confirm) =>
+        ControlCall.Post($"/v1/tenants/{tenant}/acls/default", TenantJson.Default.AclList)
+            .WithBody(new AclDefaultBody { Default = value }, TenantJson.Default.AclDefaultBody).With("confirm", confirm);
 
     public static ControlCall<AclList> Remove(string tenant, AclBody body) =>
         ControlCall.Post($"/v1/tenants/{tenant}/acls/remove", TenantJson.Default.AclList).WithBody(body, TenantJson.Default.AclBody);

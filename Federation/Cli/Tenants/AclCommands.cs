@@ -36,6 +36,7 @@ internal static class AclCommands
         {
             var (acls, code) = await client.SendAsync(AclCalls.List(parsed.GetValue(Tenant)!), cancel).ConfigureAwait(false);
             Print(acls, parsed, format);
+            Array.ForEach(acls.Warnings ?? [], warning => client.Warnings.Enqueue(Records.TerminalText.Of(warning)));
             return code;
         }));
         return acl;

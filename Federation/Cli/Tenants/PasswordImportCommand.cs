@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Tenants;
@@ -20,12 +21,17 @@ internal static class PasswordImportCommand
         {
             Description = "The imported cluster checks the passwords: with PLAIN at their first use, with SCRAM at each sign-in",
         };
+        var literal = new Option<bool>("--literal")
+        {
+            Description = "With --file: quotes, comments and spaces after USER= belong to the password. Otherwise they are refused",
+        };
         const string Description = "Lets users keep their present passwords at the tenant's own listeners. Creates missing credentials";
-        return new Command("import", Description) { users, tenant, file, fromCluster }.Does(async (client, parsed, format, cancel) =>
+        var command = new Command("import", Description) { users, tenant, file, literal, fromCluster };
+        return command.Does(async (client, parsed, format, cancel) =>
         {
             ImportPasswordsBody body = (parsed.GetValue(file), parsed.GetValue(fromCluster), parsed.GetValue(users) ?? []) switch
             {
-                ({ Length: > 0 } path, false, []) => new() { Passwords = Parse(Read(path)) },
+                ({ Length: > 0 } path, false, []) => new() { Passwords = Parse(Read(path), parsed.GetValue(literal)) },
                 (null, true, var names) => new() { FromCluster = names },
                 _ => throw new CliException("give either --file, or --from-cluster with or without users", ExitCode.Usage),
             };
@@ -49,7 +55,7 @@ internal static class PasswordImportCommand
         credential.ImportedPassword == "cluster" ? "checked by the imported cluster" : "stored";
 
     /// <summary>Throws <see cref="CliException"/>, whose message never has a part of the text.</summary>
-    internal static Dictionary<string, string> Parse(string text)
+    internal static Dictionary<string, string> Parse(string text, bool isLiteral = false)
     {
         var passwords = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (index, line) in text.Split(["\r\n", "\n", "\r"], StringSplitOptions.None).Index())
@@ -67,6 +73,13 @@ internal static class PasswordImportCommand
                 throw new CliException($"line {index + 1} is not USER=PASSWORD in UTF-8, without spaces around USER", ExitCode.Usage);
             }
 
+            if (!isLiteral && SuspectIn(password) is { } suspect)
+            {
+                throw new CliException(
+                    $"line {index + 1} has {suspect}, which would become part of the password: correct it, or add --literal",
+                    ExitCode.Usage);
+            }
+
             if (!passwords.TryAdd(user, password))
             {
                 throw new CliException($"line {index + 1} repeats the user of an earlier line", ExitCode.Usage);
@@ -74,6 +87,28 @@ internal static class PasswordImportCommand
         }
 
         return passwords.Count > 0 ? passwords : throw new CliException("the file has no line USER=PASSWORD", ExitCode.Usage);
+    }
+
+    /// <summary>What a shell or a properties file would not take as part of a password; null if there is nothing.</summary>
+    private static string? SuspectIn(string password)
+    {
+        if (password.Contains(" #", StringComparison.Ordinal) || password.Contains("\t#", StringComparison.Ordinal))
+        {
+            return "a comment";
+        }
+
+        if (password != password.Trim())
+        {
+            return "a space at an end of the password";
+        }
+
+        if (password.Any(static c => char.IsControl(c) || char.GetUnicodeCategory(c) == UnicodeCategory.Format))
+        {
+            return "an invisible character";
+        }
+
+        var unended = password.TrimEnd(';', ',');
+        return unended is ['"', .., '"'] or ['\'', .., '\''] or ['\u201C', .., '\u201D'] ? "quotes" : null;
     }
 
     private static string Read(string path)

@@ -109,6 +109,13 @@ internal static class OnboardingEndpoints
             acls.AddRange(read);
         }
 
+        var first = KeyValuePair.Create(TenantOnboarder.CredentialName, TenantOnboarder.CredentialName);
+        var mistakes = new AclMistakes(FederationImage.Empty, body.Name, [first]);
+        if (acls.Select(mistakes.In).FirstOrDefault(static one => one is not null) is { } mistake)
+        {
+            return (null, mistake);
+        }
+
         var start = new FederationCommand.StartOnboarding(body.Name, regions, body.Plan, [.. limits.Values.Where(l => l.Rate is not null)], topics, "");
         return (start with { Acls = acls, Clusters = body.Clusters ?? [] }, null);
     }

@@ -28,7 +28,8 @@ internal static class AclEndpoints
 
             var all = ListOf(account);
             var (items, page) = new ListQuery(limit, offset, search).Take(all.Acls, static acl => $"{acl.Name} {acl.Principal}");
-            return Results.Json(all with { Acls = items, Page = page }, TenantJson.Default.AclList);
+            var warnings = MistakesOf(ledger.Image, account) is { Length: > 0 } found ? found : null;
+            return Results.Json(all with { Acls = items, Page = page, Warnings = warnings }, TenantJson.Default.AclList);
         }).Produces<AclList>().For(Scope.Tenant);
 
         // An ACL that allows takes access away too, if it closes resources that were open.
@@ -49,12 +50,18 @@ internal static class AclEndpoints
     private static async Task<IResult> ChangeAsync(
         ControlNode control, string tenant, AclBody body, bool isAdded, bool isConfirmed, CancellationToken cancel)
     {
-        if (Read(body, out var problem, isAdded) is not { } acls)
+        if (Read(body, out var problem) is not { } acls)
         {
             return Problems.Result(StatusCodes.Status400BadRequest, problem);
         }
 
-        var account = control.Tenants.Ledger.Image.Tenants.Find(tenant);
+        var image = control.Tenants.Ledger.Image;
+        if (isAdded && acls.Select(new AclMistakes(image, tenant).In).FirstOrDefault(static why => why is not null) is { } mistake)
+        {
+            return Problems.Result(StatusCodes.Status400BadRequest, mistake);
+        }
+
+        var account = image.Tenants.Find(tenant);
         if (!isAdded && account?.Acls.All is { } present && acls.Find(acl => !present.Contains(acl)) is { } missing)
         {
             return Problems.Result(
@@ -82,8 +89,7 @@ internal static class AclEndpoints
     }
 
     /// <summary>Parses a body into one ACL for each of its operations. Returns null and the reason if a value is unknown.</summary>
-    /// <param name="isAdded">False for ACLs that are to be removed. These may be ones that apply to nothing.</param>
-    internal static List<Acl>? Read(AclBody body, out string? problem, bool isAdded = true)
+    internal static List<Acl>? Read(AclBody body, out string? problem)
     {
         var resource = Choice.Find<AclResource>(body.ResourceType);
         var operations = Choice.Split(body.Operation) is { Length: > 0 } words ? words : [""];
@@ -94,8 +100,6 @@ internal static class AclEndpoints
                 ? $"'{unknown}' is not an operation: {Names<AclOperation>()}"
             : pattern is null ? $"'{body.PatternType}' is not a pattern type: Literal, Prefixed"
             : permission is null ? $"'{body.Permission}' is not a permission: {Names<AclPermission>()}"
-            : isAdded && resource == AclResource.Topic && body.Name?.Contains(',', StringComparison.Ordinal) == true
-                ? $"no topic can have the name '{body.Name}'; write one ACL for each topic"
             : string.IsNullOrEmpty(body.Principal) ? "an ACL needs a principal"
             : null;
         if (problem is not null)
@@ -109,6 +113,14 @@ internal static class AclEndpoints
             .Select(operation => new Acl(resource!.Value, name, pattern!.Value, principal, body.Host ?? Acl.Wildcard, operation, permission!.Value)).ToList();
         problem = acls[0].WhyInvalid();
         return problem is null ? acls : null;
+    }
+
+    /// <summary>What is wrong with the stored ACLs of a tenant. Imports and earlier releases have not checked them.</summary>
+    internal static string[] MistakesOf(FederationImage image, TenantAccount account)
+    {
+        var mistakes = new AclMistakes(image, account.Id.Name);
+        return [.. account.Acls.All.Select(acl => mistakes.In(acl) is { } why ? $"check the ACL '{acl.Describe()}': {why}" : null)
+            .OfType<string>().Order(StringComparer.Ordinal)];
     }
 
     private static string Names<T>()

@@ -49,14 +49,16 @@ internal sealed class CreateAclsApi : GatewayApi<CreateAclsRequest, CreateAclsRe
     {
         var acls = request.Creations.ConvertAll(static c => new Acl(
             (AclResource)c.ResourceType, c.ResourceName, (AclPattern)c.ResourcePatternType, c.Principal, c.Host, (AclOperation)c.Operation, (AclPermission)c.PermissionType));
-        var valid = acls.Where(static acl => acl.WhyInvalid() is null).ToList();
+        var mistakes = new AclMistakes(r.Connection.Image ?? FederationImage.Empty, r.Connection.TenantName);
+        var problems = acls.ConvertAll(acl => acl.WhyInvalid() ?? (r.Connection.Acls.All.Contains(acl) ? null : mistakes.In(acl)));
+        var valid = acls.Where((_, index) => problems[index] is null).ToList();
         var change = new FederationCommand.ChangeAcls(r.Tenant.Names.Tenant.Name, valid, []);
         var (error, reason) = valid.Count == 0 ? (ErrorCode.None, null)
             : WhyLockout(r.Connection, change) is { } lockout ? (ErrorCode.PolicyViolation, lockout)
             : await r.ExecuteAsync(change).ConfigureAwait(false);
         return r.Write(new CreateAclsResponse
         {
-            Results = acls.ConvertAll(acl => acl.WhyInvalid() is { } why
+            Results = problems.ConvertAll(why => why is not null
                 ? new CreateAclsResponse.AclCreationResult { ErrorCode = (short)ErrorCode.InvalidRequest, ErrorMessage = why }
                 : new CreateAclsResponse.AclCreationResult { ErrorCode = (short)error, ErrorMessage = reason }),
         });

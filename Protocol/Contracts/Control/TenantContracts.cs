@@ -237,6 +237,9 @@ public sealed record AclList(AclBody[] Acls)
     /// <summary>With the default allow: the resources that stay closed although ACLs were removed; absent for none.</summary>
     public string[]? Closed { get; init; }
 
+    /// <summary>Only in the answer of GET: the ACLs that cannot match, with the reasons; absent for none.</summary>
+    public string[]? Warnings { get; init; }
+
     /// <inheritdoc cref="PageResource"/>
     public PageResource? Page { get; init; }
 }

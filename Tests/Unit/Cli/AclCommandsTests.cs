@@ -53,14 +53,6 @@ public sealed class AclCommandsTests
     }
 
     [Fact]
-    public void A_list_of_topics_is_refused_because_it_would_deny_nothing()
-    {
-        var body = new AclBody { ResourceType = "topic", Name = "orders,refunds", Principal = "app", Operation = "write", Permission = "deny" };
-        Assert.Null(AclEndpoints.Read(body, out _));
-        Assert.NotNull(AclEndpoints.Read(body, out _, isAdded: false));
-    }
-
-    [Fact]
     public void Cluster_false_is_no_ACL_of_the_cluster() =>
         Assert.Single(TenantFile.ParseText("f", "tenant: acme\nacls:\n- { principal: app, operation: all, cluster: false }").Mistakes);
 

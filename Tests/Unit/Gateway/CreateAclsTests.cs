@@ -31,6 +31,15 @@ public sealed class CreateAclsTests
         Assert.Equal(ErrorCode.ClusterAuthorizationFailed, (ErrorCode)Assert.Single(await CreateAsync(OfCaller)).ErrorCode);
     }
 
+    [Fact]
+    public async Task An_ACL_that_cannot_match_is_refused()
+    {
+        var results = await CreateAsync(Reads with { Name = "orders " }, OfCaller, Reads with { Principal = "User:demo.shop" });
+        Assert.Equal(
+            [ErrorCode.InvalidRequest, ErrorCode.None, ErrorCode.InvalidRequest], results.Select(static one => (ErrorCode)one.ErrorCode));
+        Assert.Equal([OfCaller], _ledger.Image.Tenants.Find("demo")!.Acls.All);
+    }
+
     private async Task<List<CreateAclsResponse.AclCreationResult>> CreateAsync(params Acl[] acls)
     {
         await using var broker = new FakeBroker();

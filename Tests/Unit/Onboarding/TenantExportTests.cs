@@ -210,11 +210,16 @@ public sealed class TenantExportTests : IDisposable
 
         foreach (var resource in Some(random, Enum.GetValues<AclResource>()[2..]))
         {
-            var name = resource switch { AclResource.Cluster => Acl.ClusterName, AclResource.Topic => Text().Replace(',', '.'), _ => Text() };
+            var name = resource switch { AclResource.Cluster => Acl.ClusterName, AclResource.Topic => One(random, Names), _ => Text() };
             var acl = new Acl(
-                resource, name, One(random, AclPattern.Literal, AclPattern.Prefixed), $"User:{One(random, Text(), "")}", One(random, "*", "::1", Text()),
+                resource, name, One(random, AclPattern.Literal, AclPattern.Prefixed), $"User:{Text()}", One(random, "*", "::1", "10.0.0.1"),
                 One(random, Enum.GetValues<AclOperation>()[2..]), One(random, AclPermission.Allow, AclPermission.Deny));
-            ledger.Do(new FederationCommand.ChangeAcls(tenant, [acl], []));
+            if (new AclMistakes(ledger.Image, tenant).In(acl) is null)
+            {
+                AclDefault? setting = ledger.Image.Tenants.Find(tenant)!.Acls.Default ?? One(random, AclDefault.Allow, AclDefault.Deny);
+                ledger.Do(new FederationCommand.ChangeAcls(tenant, [acl], []) { Default = setting });
+                ledger.Do(new FederationCommand.ChangeAcls(tenant, [], random.Next(4) == 0 ? [acl] : []));
+            }
         }
 
         foreach (var topic in Some(random, Names).Concat(Some(random, [""])))
@@ -242,7 +247,8 @@ public sealed class TenantExportTests : IDisposable
         [
             $"{tenant.Id} {tenant.State} {tenant.Plan} {string.Join(',', tenant.Regions)}",
             .. tenant.Credentials.Values.Select(static credential => $"{credential.UserName} {credential.Principal}"),
-            .. tenant.Acls.All.Select(static acl => $"{acl}").Order(StringComparer.Ordinal),
+            .. tenant.Acls.All.Union(tenant.Acls.Closed).Select(static acl => $"{acl}").Order(StringComparer.Ordinal),
+            $"{tenant.Acls.Default}",
             .. tenant.Policies.Select(static policy => $"{policy}"),
         ]),
         .. image.Quotas.Values.Select(static quota => $"{quota}"),

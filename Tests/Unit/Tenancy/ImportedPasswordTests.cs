@@ -82,9 +82,16 @@ public sealed class ImportedPasswordTests
     [InlineData("\n")]
     [InlineData("\r\n")]
     [InlineData("\r")]
-    public void The_file_keeps_every_character_of_a_password(string end) =>
+    public void A_literal_file_keeps_every_character_of_a_password(string end) =>
         Gen.String[Gen.Char["a =#\\\"ü\t"], 1, 12].Sample(password =>
-            PasswordImportCommand.Parse($"# users{end}{end}a.b={password}{end}c=d")["a.b"] == password);
+            PasswordImportCommand.Parse($"# users{end}{end}a.b={password}{end}c=d", isLiteral: true)["a.b"] == password);
+
+    [Theory]
+    [InlineData("a#b=c")]
+    [InlineData("two words")]
+    [InlineData("it's\"")]
+    public void Other_unusual_passwords_need_no_option(string password) =>
+        Assert.Equal(password, PasswordImportCommand.Parse($"a={password}")["a"]);
 
     [Theory]
     [InlineData("")]
@@ -92,6 +99,12 @@ public sealed class ImportedPasswordTests
     [InlineData("a = hunter2")]
     [InlineData("a=")]
     [InlineData("a=hunter2\na=hunter2")]
+    [InlineData("a=\"hunter2\"")]
+    [InlineData("a='hunter2'")]
+    [InlineData("a=hunter2 ")]
+    [InlineData("a= hunter2")]
+    [InlineData("a=hunter2\u00A0")]
+    [InlineData("a=hunter2  # comment")]
     public void A_mistake_in_the_file_shows_no_password(string text) => Assert.DoesNotContain(
         "hunter2", Assert.Throws<CliException>(() => PasswordImportCommand.Parse(text)).Message, StringComparison.Ordinal);
 

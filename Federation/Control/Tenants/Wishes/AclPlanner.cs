@@ -20,7 +20,7 @@ internal sealed class AclPlanner(TenantDraft draft)
         }
 
         // An export describes closed resources with ACLs.
-        var wanted = wish.Acls is null ? [.. before.All] : Read(wish.Acls);
+        var wanted = wish.Acls is null ? [.. before.All] : Read(wish.Acls, MistakesOf(wish));
         var added = wanted.Except(before.All).Except(before.Closed).ToList();
         var removed = before.All.Except(wanted).ToList();
         var command = new FederationCommand.ChangeAcls(draft.Tenant, added, removed) { Default = wantedDefault };
@@ -39,19 +39,27 @@ internal sealed class AclPlanner(TenantDraft draft)
         }
     }
 
-    private List<Acl> Read(AclBody[] bodies)
+    private AclMistakes MistakesOf(TenantWish wish) => new(
+        draft.Image, draft.Tenant,
+        (wish.Credentials ?? []).OfType<string>()
+            .Select(name => KeyValuePair.Create(name, wish.Principals?.GetValueOrDefault(name) ?? name)));
+
+    private List<Acl> Read(AclBody[] bodies, AclMistakes mistakes)
     {
+        // A file that was applied before stays valid.
+        var present = Planned.All.Union(Planned.Closed);
         var all = new List<Acl>();
         foreach (var (index, body) in bodies.Index())
         {
-            if (AclEndpoints.Read(body ?? new(), out var why) is { } acls)
+            var acls = AclEndpoints.Read(body ?? new(), out var why) ?? [];
+            why ??= acls.Where(acl => !present.Contains(acl)).Select(mistakes.In).FirstOrDefault(static one => one is not null);
+            if (why is not null)
             {
-                all.AddRange(acls);
+                draft.Problem($"acls/{index}", why);
+                continue;
             }
-            else
-            {
-                draft.Problem($"acls/{index}", why!);
-            }
+
+            all.AddRange(acls);
         }
 
         return all;

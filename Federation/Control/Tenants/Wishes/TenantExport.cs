@@ -82,11 +82,21 @@ internal sealed class TenantExport
             Bundles = _image.BundlesOf(_account.Id.Name) is { IsEmpty: false } bundles ? [.. bundles.Select(Bundle)] : null,
             Credentials = [.. _account.Credentials.Keys],
             Principals = Principals(),
-            Acls = [.. AclEndpoints.ListOf(_account.Acls.All.Union(_account.Acls.Closed)).Acls.Where(IsValid)],
+            Acls = Acls(),
             AclDefault = AclChanges.Text(_account.Acls.Default),
             Policies = PoliciesOf("") ?? [],
             TopicPolicies = _account.Policies.Keys.Except(topics.Select(static topic => topic.Name!).Append("")).ToDictionary(static topic => topic, topic => PoliciesOf(topic)!),
         };
+    }
+
+    private AclBody[] Acls()
+    {
+        foreach (var mistake in AclEndpoints.MistakesOf(_image, _account))
+        {
+            Note($"a new tenant cannot be created from the file until you {mistake}");
+        }
+
+        return AclEndpoints.ListOf(_account.Acls.All.Union(_account.Acls.Closed)).Acls;
     }
 
     /// <summary>The limits that differ from those of the plan.</summary>
@@ -162,17 +172,6 @@ internal sealed class TenantExport
         }
 
         return principals;
-    }
-
-    /// <summary>Kafka's tools can store ACLs that files cannot have, because they apply to nothing.</summary>
-    private bool IsValid(AclBody acl)
-    {
-        if (AclEndpoints.Read(acl, out var why) is null)
-        {
-            Note($"an ACL of {acl.Principal} is left out, so `fed apply` removes it: {why}");
-        }
-
-        return why is null;
     }
 
     private Dictionary<string, string>? PoliciesOf(string topic) => _account.Policies.TryGetValue(topic, out var policy) ? PolicyText.Describe(policy) : null;

@@ -29,7 +29,7 @@ internal sealed class DemoSetUp(ControlClient client, IReadOnlyList<string> regi
 
         // A password is shown only once, so each run needs a new one.
         var issue = known?.Credentials.Any(static other => other.Name == DemoStory.Application) == true
-            ? CredentialCalls.Rotate(tenant.Name, DemoStory.Application, new() { OverlapSeconds = OverlapSeconds })
+            ? CredentialCalls.Rotate(tenant.Name, DemoStory.Application, new() { OverlapSeconds = OverlapSeconds }, confirm: true)
             : CredentialCalls.Create(tenant.Name, new() { Name = DemoStory.Application });
         var (credential, _) = await client.SendAsync(issue, cancel).ConfigureAwait(false);
         Array.ForEach(missing, topic => homes[topic.Name!] = topic.Home!);

@@ -56,7 +56,6 @@ internal static class ApplyCommand
                 var code = plan.Pending.Length > 0 ? ExitCode.Partial : ExitCode.Ok;
                 if (parsed.GetValue(dryRun) || plan.Changes.Length == 0)
                 {
-                    Array.ForEach(plan.Warnings ?? [], client.Warnings.Enqueue);
                     if (format == Output.Json)
                     {
                         Output.PrintJson(plan, ApplyJson.Default.ApplyResult, Console.Out);

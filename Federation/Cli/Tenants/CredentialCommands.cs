@@ -45,10 +45,12 @@ internal static class CredentialCommands
             Description = "How long the previous password still works, as 30m, 24h or a number of seconds (default: 1d)",
             CustomParser = NumberOption.ReadSeconds,
         };
-        return new Command("rotate", "Replaces a credential's password, and shows the new one once") { Name, Tenant, overlap }.Does(async (client, parsed, format, cancel) =>
+        var yes = new Option<bool>("--yes") { Description = "Also if that ends the overlap of the last rotation early" };
+        var command = new Command("rotate", "Replaces a credential's password, and shows the new one once") { Name, Tenant, overlap, yes };
+        return command.Does(async (client, parsed, format, cancel) =>
         {
             var body = new RotateCredentialBody { OverlapSeconds = parsed.GetValue(overlap) };
-            var call = CredentialCalls.Rotate(parsed.GetValue(Tenant)!, parsed.GetValue(Name)!, body);
+            var call = CredentialCalls.Rotate(parsed.GetValue(Tenant)!, parsed.GetValue(Name)!, body, parsed.GetValue(yes));
             var (made, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Print(made, format);
             return code;

@@ -285,6 +285,16 @@ internal static class TenantCommands
         .. tenant.ImportedFrom is { } origin ? [["imported from", origin]] : Array.Empty<string[]>(),
         .. (tenant.Stored ?? []).Select(static stored => new[] { $"stored in {stored.Region}", $"{stored.Text}, the quota for each region" }),
         .. tenant.Credentials.Select(c => new[] { "credential", $"{c.Name}: user name {c.Username}, principal User:{c.Principal}" }),
+        .. tenant.Credentials.Where(static c => c.PreviousPasswordUntil is not null).Select(static c => new[]
+        {
+            "previous password",
+            $"{c.Name}: works until {c.PreviousPasswordUntil:u}" + c.PreviousPasswordClients switch
+            {
+                null => "",
+                [] => "; no Kafka client is connected with it",
+                var clients => $"; in use: {string.Join(", ", clients)}",
+            },
+        }),
         .. tenant.Credentials.Where(static c => c.ImportedPassword is not null)
             .Select(static c => new[] { "imported password", $"{c.Name}: {PasswordImportCommand.StateOf(c)}" }),
         .. tenant.Uses is { } uses ? Fields(uses, tenant.Credentials) : [],

@@ -125,7 +125,7 @@ internal static class TenantImportCommand
                 file.Directory!.Create();
                 await using var stream = SecretFile.Create(file.FullName);
                 var issue = credential.Exists
-                    ? CredentialCalls.Rotate(import.Tenant, credential.Name, new())
+                    ? CredentialCalls.Rotate(import.Tenant, credential.Name, new(), confirm: true)
                     : CredentialCalls.Create(import.Tenant, new() { Name = credential.Name, Principal = credential.Principal });
                 var (issued, _) = await client.SendAsync(issue, cancel).ConfigureAwait(false);
                 await JsonSerializer.SerializeAsync(stream, issued, json.IssuedCredential, cancel).ConfigureAwait(false);

@@ -25,6 +25,7 @@ internal static class AccessChanges
     {
         var (tenant, name) = (visit.Need("tenant"), visit.Need("credential"));
         var overlap = form.Text("overlap", "The old password still works for", "Empty: one day.", "1d");
+        var confirm = form.Check("yes", "End the overlap of the last rotation early");
         var seconds = 0L;
         if (overlap is not null && !Durations.TryParse(overlap, unitMs: 1000, out seconds, out var why))
         {
@@ -33,10 +34,11 @@ internal static class AccessChanges
 
         return new($"Rotate the password of {name}", "The new password is shown once.", "Rotate password", Address.Tenant(tenant, "credentials"))
         {
-            Command = new FedCommand("credential rotate", name).With("--tenant", tenant).With("--overlap", overlap),
+            Command = new FedCommand("credential rotate", name).With("--tenant", tenant).With("--overlap", overlap)
+                .WithFlag("--yes", confirm),
             Run = async () => Issued(
                 await visit.Api.SendAsync(CredentialCalls.Rotate(
-                    tenant, name, new() { OverlapSeconds = overlap is null ? null : seconds })),
+                    tenant, name, new() { OverlapSeconds = overlap is null ? null : seconds }, confirm)),
                 $"Credential {name} has a new password"),
         };
     }

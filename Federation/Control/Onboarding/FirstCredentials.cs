@@ -42,7 +42,8 @@ internal sealed class FirstCredentials(Func<string> coordinator, TenantAdmin ten
 
         await WithdrawAsync(tenant, cancel).ConfigureAwait(false);
         var issued = isRotated
-            ? await tenants.RotateCredentialAsync(tenant, TenantOnboarder.CredentialName, null, cancel).ConfigureAwait(false)
+            ? await tenants.RotateCredentialAsync(tenant, TenantOnboarder.CredentialName, null, endsPrevious: true, cancel)
+                .ConfigureAwait(false)
             : await tenants.CreateCredentialAsync(tenant, TenantOnboarder.CredentialName, null, cancel).ConfigureAwait(false);
         return _issued[tenant] = issued.Value ?? throw new IOException($"the credential of {tenant} cannot be made: {issued.Message}");
     }

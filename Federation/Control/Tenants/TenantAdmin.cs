@@ -77,12 +77,17 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
     }
 
     /// <summary>Gives a credential a new password; the previous one still works for a time.</summary>
-    public async Task<TenantOutcome<IssuedCredential>> RotateCredentialAsync(string tenant, string name, long? overlapSeconds, CancellationToken cancel)
+    /// <param name="endsPrevious">See <see cref="FederationCommand.RotateCredential.EndsPrevious"/>.</param>
+    public async Task<TenantOutcome<IssuedCredential>> RotateCredentialAsync(
+        string tenant, string name, long? overlapSeconds, bool endsPrevious, CancellationToken cancel)
     {
         var password = GeneratedPassword.New();
         var before = ledger.Image.Tenants.Find(tenant)?.Credentials.GetValueOrDefault(name);
         var overlapMs = overlapSeconds is { } seconds ? Math.Clamp(seconds, -1, long.MaxValue / 1000) * 1000 : (long)DefaultOverlap.TotalMilliseconds;
-        var command = new FederationCommand.RotateCredential(tenant, name, GeneratedPassword.Derive(password, before?.Secrets), overlapMs);
+        var command = new FederationCommand.RotateCredential(tenant, name, GeneratedPassword.Derive(password, before?.Secrets), overlapMs)
+        {
+            EndsPrevious = endsPrevious,
+        };
         var reply = await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
         return reply.Error == FederationError.None
             ? new(reply.Error, null, Issue(tenant, name, before?.Principal ?? name, password))
@@ -143,8 +148,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             Principal = credential.Principal,
             Username = credential.UserName,
             ImportedPassword = credential.Secrets.Imported switch { null => null, { Cluster: null } => "stored", _ => "cluster" },
-            PreviousPasswordUntil = credential.PreviousAt(clock.WallMs) is null ? null
-                : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(credential.PreviousUntilMs, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
+            PreviousPasswordUntil = credential.PreviousAt(clock.WallMs) is null ? null : credential.PreviousUntil(),
         })],
     };
 }

@@ -16,6 +16,7 @@ internal static class TenantEndpoints
     public static void Map(WebApplication app, ControlNode control)
     {
         var tenants = control.Tenants;
+        var passwords = new PreviousPasswords(control);
         app.MapMethods("/v1/tenants", Reads.Methods, (Caller caller, int? limit, int? offset, string? search) =>
         {
             var (items, page) = new ListQuery(limit, offset, search).Take(tenants.All().Where(tenant => caller.Sees(tenant.Name)), static tenant => tenant.Name);
@@ -27,6 +28,7 @@ internal static class TenantEndpoints
                 found with
                 {
                     Stored = await control.StoredAsync(tenant, cancel).ConfigureAwait(false),
+                    Credentials = uses == true ? await passwords.WithClientsAsync(found, cancel).ConfigureAwait(false) : found.Credentials,
                     Uses = uses == true ? tenants.UsesOf(tenant) : null,
                     Direct = direct is true ? await control.ImportedClusters.DirectClientsAsync(tenant, cancel).ConfigureAwait(false)
                         : null,
@@ -69,8 +71,9 @@ internal static class TenantEndpoints
             ? Problems.Result(StatusCodes.Status400BadRequest, "a credential needs a name")
             : Answer(await tenants.CreateCredentialAsync(tenant, body.Name, body.Principal, cancel).ConfigureAwait(false), StatusCodes.Status201Created))
             .Produces<IssuedCredential>(StatusCodes.Status201Created).For(Scope.Tenant, inAnyState: true);
-        app.MapPost("/v1/tenants/{tenant}/credentials/{name}/rotate", async (string tenant, string name, RotateCredentialBody body, CancellationToken cancel) =>
-            Answer(await tenants.RotateCredentialAsync(tenant, name, body.OverlapSeconds, cancel).ConfigureAwait(false)))
+        app.MapPost("/v1/tenants/{tenant}/credentials/{name}/rotate", async (
+            string tenant, string name, RotateCredentialBody body, bool? confirm, CancellationToken cancel) =>
+            Answer(await passwords.RotateAsync(tenant, name, body.OverlapSeconds, confirm == true, cancel).ConfigureAwait(false)))
             .Produces<IssuedCredential>().AddEndpointFilter(control.Access).For(Scope.Tenant, inAnyState: true);
         app.MapDelete("/v1/tenants/{tenant}/credentials/{name}", async (string tenant, string name, CancellationToken cancel) =>
             Answer(await tenants.ExecuteAsync(new FederationCommand.RevokeCredential(tenant, name), cancel).ConfigureAwait(false)))

@@ -90,6 +90,7 @@ internal static class ApplicationLists
                     .DistinctBy(static member => (member.Group, member.MemberId)),
             ],
             TransactionalIds = Names(static part => part.TransactionalIds),
+            Passwords = [.. parts.SelectMany(static part => part.Passwords).Distinct()],
             LacksIdempotence = present.Exists(static part => part.LacksIdempotence),
             HasMoreNames = present.Exists(static part => part.HasMoreNames),
             Writes = Union(parts.SelectMany(static part => part.Writes)),

@@ -41,6 +41,9 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
     /// <summary>The ids of its transactional producers.</summary>
     public IReadOnlyList<string> TransactionalIds { get; init; } = [];
 
+    /// <summary>The passwords with which its open connections have signed in.</summary>
+    public IReadOnlyList<PasswordUse> Passwords { get; init; } = [];
+
     /// <summary>It has written records without a producer id, so a retry can store them twice.</summary>
     public bool LacksIdempotence { get; init; }
 
@@ -53,6 +56,9 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
     /// <summary>The last periods in which its fetches were served, each from its arrival to its answer, the oldest first.</summary>
     public IReadOnlyList<BusyPeriod> Reads { get; init; } = [];
 }
+
+/// <summary>One password of a credential, by its <see cref="Tenancy.Accounts.Credential.Generation"/>.</summary>
+public sealed record PasswordUse(string Credential, long Generation);
 
 /// <summary>The address from which a gateway has the connection of a group's member.</summary>
 public sealed record MemberHost(string Group, string MemberId, string Host);

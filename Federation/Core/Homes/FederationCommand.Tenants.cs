@@ -97,7 +97,11 @@ public abstract partial record FederationCommand
 
     /// <summary>Replaces a credential's password.</summary>
     /// <param name="OverlapMs">For how long the previous password still works.</param>
-    public sealed record RotateCredential(string Tenant, string Name, CredentialSecrets Secrets, long OverlapMs) : OfCredential(Tenant, Name);
+    public sealed record RotateCredential(string Tenant, string Name, CredentialSecrets Secrets, long OverlapMs) : OfCredential(Tenant, Name)
+    {
+        /// <summary>Whether the password from before the last rotation may end earlier than promised. No overlap implies that.</summary>
+        public bool EndsPrevious { get; init; }
+    }
 
     /// <summary>Removes a credential. Connections that signed in with it are closed.</summary>
     public sealed record RevokeCredential(string Tenant, string Name) : OfCredential(Tenant, Name);

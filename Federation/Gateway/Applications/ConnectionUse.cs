@@ -149,6 +149,7 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
             application = new(connection.TenantName, principal, _clientId!, connection.Software)
             {
                 Connections = _isClosed ? 0 : 1,
+                Passwords = !_isClosed && connection.Identity is { Credential: { } name } identity ? [new(name, identity.Generation)] : [],
                 SinceMs = _sinceMs,
                 LastMs = _lastMs,
                 LacksIdempotence = _lacksIdempotence,

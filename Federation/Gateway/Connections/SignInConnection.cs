@@ -424,6 +424,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         }
 
         Volatile.Write(ref _identity, identity);
+        _inner?.Identity = identity;
         if (_inner is null)
         {
             var tenant = listener.TenantOf(identity.Tenant, isImplied: _tenant is not null);
@@ -436,6 +437,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
             }
 
             inner.Software = _software;
+            inner.Identity = identity;
             _inner = inner;
         }
 

@@ -159,6 +159,9 @@ internal sealed class TenantConnection(
 
     public Hosting.Clock Clock => services.Options.Clock;
 
+    /// <summary>How the client has last signed in; null on the open listener.</summary>
+    public Core.Tenancy.Authentication.ClientIdentity? Identity { get; set; }
+
     /// <summary>The client's library.</summary>
     public ClientSoftware Software { get; set; } = ClientSoftware.Unknown;
 

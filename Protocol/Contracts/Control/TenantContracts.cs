@@ -160,6 +160,9 @@ public sealed record CredentialResource
     /// <summary>How long the password from before the last rotation stays valid; absent if it is not.</summary>
     public DateTimeOffset? PreviousPasswordUntil { get; init; }
 
+    /// <summary>The clients that are connected with that password. Only in the answer of `GET /v1/tenants/{tenant}?uses=true`.</summary>
+    public string[]? PreviousPasswordClients { get; init; }
+
     /// <summary>"stored", or "cluster" while the imported cluster checks it; absent if the user has no imported password.</summary>
     public string? ImportedPassword { get; init; }
 }

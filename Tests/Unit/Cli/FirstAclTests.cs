@@ -95,8 +95,8 @@ public sealed class FirstAclTests : IDisposable
     internal static async Task<ControlApi> StartAsync(params ClientApplication[] applications)
     {
         var api = await ControlApi.StartAsync();
-        api.Regions["eu"] = new FakeRegion("eu") { Measure = static _ => new() { Clients = new([], 0, [], []) } };
-        api.Regions["us"] = new FakeRegion("us") { Measure = _ => new() { Clients = new(applications, 0, [], []) } };
+        api.Regions["eu"] = new FakeRegion("eu") { Measure = static _ => new() { Clients = new([], 1, [], []) } };
+        api.Regions["us"] = new FakeRegion("us") { Measure = _ => new() { Clients = new(applications, 1, [], []) } };
         return api;
     }
 

@@ -101,6 +101,15 @@ public sealed class RepeatedChangesTests : IAsyncLifetime, IFederationView
     }
 
     [Fact]
+    public async Task A_new_password_does_not_end_the_overlap_of_a_rotation()
+    {
+        Do(new FederationCommand.CreateCredential("demo", "app", "app", Accounts.Secrets("old")));
+        Do(new FederationCommand.RotateCredential("demo", "app", Accounts.Secrets("new"), OverlapMs: long.MaxValue));
+        Assert.Equal(ErrorCode.InvalidRequest, await SetAsync(Sha512, "chosen"));
+        Assert.NotNull(SignIn(Sha512, "old"));
+    }
+
+    [Fact]
     public void A_replaced_password_is_refused_by_a_gateway_whose_clock_is_behind()
     {
         Do(new FederationCommand.CreateCredential("demo", "app", "app", Accounts.Secrets("old")));

@@ -37,7 +37,7 @@ public sealed class ImportedPasswordTests
     public void A_rotation_ends_the_imported_password_after_its_overlap()
     {
         var before = SignIn(Context("legacy"), "billing", "old")!;
-        _ledger.Do(new RotateCredential("legacy", "billing", Accounts.Secrets("third"), OverlapMs: 10));
+        _ledger.Do(new RotateCredential("legacy", "billing", Accounts.Secrets("third"), OverlapMs: 10) { EndsPrevious = true });
         var (during, after) = (Context("legacy", 9), Context("legacy", 10));
         var meanwhile = SignIn(during, "billing", "old")!;
         Assert.Equal((false, true, true), (before.IsRevoked(during), before.IsRevoked(after), meanwhile.IsRevoked(after)));

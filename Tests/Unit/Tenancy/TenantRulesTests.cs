@@ -80,7 +80,10 @@ public class TenantRulesTests
         _ledger.Do(new FederationCommand.RotateCredential("acme", "alice", Accounts.Secrets("new"), OverlapMs: 100), wallMs: 1000);
         Assert.False(HasEnded(identity, wallMs: 1099));
         Assert.True(HasEnded(identity, wallMs: 1100));
-        _ledger.Do(new FederationCommand.RotateCredential("acme", "alice", Accounts.Secrets("newer"), OverlapMs: 100), wallMs: 1050);
+        var again = new FederationCommand.RotateCredential("acme", "alice", Accounts.Secrets("newer"), OverlapMs: 100);
+        Assert.Equal(FederationError.Conflict, _ledger.Decide(again, new(default, 1099)).Reply.Error);
+        Assert.Equal(FederationError.None, _ledger.Decide(again, new(default, 1100)).Reply.Error);
+        _ledger.Do(again with { EndsPrevious = true }, wallMs: 1050);
         Assert.True(HasEnded(identity, wallMs: 1060));
     }
 

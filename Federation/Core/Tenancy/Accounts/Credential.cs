@@ -27,6 +27,10 @@ public sealed record Credential(TenantId Tenant, string Name, string Principal, 
     /// <summary>The user name for clients. Tenant names contain no '.', so the tenant's name ends at the first one.</summary>
     public string UserName => QualifiedName.Of(Tenant, Name);
 
+    /// <summary><see cref="PreviousUntilMs"/> as a time.</summary>
+    public DateTimeOffset PreviousUntil() =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(PreviousUntilMs, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
+
     /// <summary>The previous secrets if they still work at this time.</summary>
     public CredentialSecrets? PreviousAt(long wallMs) => wallMs < PreviousUntilMs ? Previous : null;
 }

@@ -48,7 +48,7 @@ public static class TenantRules
             FederationCommand.ResumeTenant => Change(account, TenantState.Active),
             FederationCommand.RefuseWrites => account.State == TenantState.Suspended ? Accept() : Change(account, TenantState.ReadOnly),
             FederationCommand.DeleteTenant delete => Delete(image, account, delete),
-            FederationCommand.OfCredential { Scram: { } scram } credential => Change(account, credential.Name, scram),
+            FederationCommand.OfCredential { Scram: { } scram } credential => Change(account, credential.Name, scram, now),
             FederationCommand.CreateCredential credential => Create(account, credential),
             FederationCommand.RotateCredential rotate => Rotate(account, rotate, now),
             FederationCommand.RevokeCredential revoke => account.Credentials.ContainsKey(revoke.Name)
@@ -237,12 +237,18 @@ public static class TenantRules
         !account.Credentials.ContainsKey(rotate.Name) ? NoCredential(account, rotate.Name)
         : rotate.OverlapMs < 0 ? Refuse(FederationError.Invalid, "the time for which the previous password works is negative")
         : WhyInvalid(rotate.Secrets) is { } why ? Refuse(FederationError.Invalid, why)
+        : rotate is { OverlapMs: > 0, EndsPrevious: false } && Promise(account.Credentials[rotate.Name], now) is { } promise
+            ? Refuse(FederationError.Conflict, promise)
         : Accept(new FederationRecord.CredentialRotated(rotate.Tenant, rotate.Name, rotate.Secrets, EndOfOverlap(rotate.OverlapMs, now)));
+
+    /// <summary>A credential has at most two passwords. Says until when the older one should work; null if it has ended.</summary>
+    private static string? Promise(Credential credential, Now now) => credential.PreviousAt(now.WallMs) is null ? null
+        : $"the previous password of {credential.UserName} works until {credential.PreviousUntil():u}, and a new one would end it at once";
 
     /// <summary>Without an overlap, the end is not the present time: a gateway whose clock is behind would still accept the previous password.</summary>
     private static long EndOfOverlap(long overlapMs, Now now) => overlapMs == 0 ? 0 : overlapMs > long.MaxValue - now.WallMs ? long.MaxValue : now.WallMs + overlapMs;
 
-    private static Decision<FederationRecord, FederationReply> Change(TenantAccount account, string name, ScramChange change)
+    private static Decision<FederationRecord, FederationReply> Change(TenantAccount account, string name, ScramChange change, Now now)
     {
         var (tenant, before) = (account.Id.Name, account.Credentials.GetValueOrDefault(name)?.Secrets);
         return change.ApplyTo(before) switch
@@ -251,6 +257,8 @@ public static class TenantRules
             var secrets when before is null => Create(account, new FederationCommand.CreateCredential(tenant, name, name, secrets)),
             { Sha256: null, Sha512: null } => Accept(new FederationRecord.CredentialRevoked(tenant, name)),
             var secrets when WhyInvalid(secrets) is { } why => Refuse(FederationError.Invalid, why),
+            _ when Promise(account.Credentials[name], now) is { } promise => Refuse(
+                FederationError.Invalid, $"{promise}. Wait, or end it with `fed credential rotate {name} --tenant {tenant} --overlap 0`"),
 
             // As in Kafka, clients stay connected. Tools set the same password again and again, each time with a new salt, which looks like a new password.
             var secrets => Accept(new FederationRecord.CredentialRotated(tenant, name, secrets, PreviousUntilMs: 0) { KeepsSessions = true }),

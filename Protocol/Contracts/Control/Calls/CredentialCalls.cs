@@ -7,9 +7,9 @@ internal static class CredentialCalls
         ControlCall.Post($"/v1/tenants/{tenant}/credentials", TenantJson.Default.IssuedCredential)
             .WithBody(body, TenantJson.Default.CreateCredentialBody);
 
-    public static ControlCall<IssuedCredential> Rotate(string tenant, string name, RotateCredentialBody body) =>
+    public static ControlCall<IssuedCredential> Rotate(string tenant, string name, RotateCredentialBody body, bool confirm) =>
         ControlCall.Post($"/v1/tenants/{tenant}/credentials/{name}/rotate", TenantJson.Default.IssuedCredential)
-            .WithBody(body, TenantJson.Default.RotateCredentialBody);
+            .WithBody(body, TenantJson.Default.RotateCredentialBody).With("confirm", confirm);
 
     public static ControlCall<TenantResource> Revoke(string tenant, string name) =>
         ControlCall.Delete($"/v1/tenants/{tenant}/credentials/{name}", TenantJson.Default.TenantResource);

@@ -2,6 +2,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
+using Federation.Core.Tenancy.Acls;
 using Federation.Core.Regions;
 using Grpc.Core;
 using Kernel;
@@ -44,6 +45,7 @@ public sealed class QuotaControl(IControlLedger ledger, RegionId region, Func<Ur
 
         var (changes, why) = Read(limits);
         return changes is null ? Invalid(why!)
+            : new AclMistakes(ledger.Image, entity.Tenant).InQuota(entity.Application, changes) is { } mistake ? Invalid(mistake)
             : changes.Count == 0 ? Invalid("no limit is named; write for example produce=2MB/s")
             : entity == QuotaEntity.AllTenants && !changes.All(static change => QuotaDimensions.TryParse(change.Dimension, out var dimension) && QuotaDimensions.IsShared(dimension) && QuotaDimensions.IsRate(dimension))
                 ? Invalid("a region's capacity is an amount a second: produce, fetch, requests or topic-changes")

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
+using Federation.Core.Tenancy.Acls;
 using QuotaService.Core.Quotas;
 using static Federation.Core.Quotas.KafkaQuotaNames;
 
@@ -105,6 +106,11 @@ internal static class KafkaQuotas
             // Kafka's requests have no burst. One that an operator has set stays if a client repeats the rate.
             var present = image?.Quotas.GetValueOrDefault(new FederatedQuota(tenant, application, client, dimension, 0, 0).Key);
             limits.Add(new(dimension, (long?)value, present is not null && present.Rate == value ? present.Burst : 0));
+        }
+
+        if (new AclMistakes(image ?? FederationImage.Empty, tenant).InQuota(application, limits) is { } mistake)
+        {
+            return (null, mistake);
         }
 
         return (limits.Count == 0 ? null : new(tenant, application, client, limits), null);

@@ -73,6 +73,16 @@ public sealed class UnmatchableAclTests
         Assert.Equal(0, (await api.FedAsync("acl remove --tenant acme --principal acme.app --operation read --topic t --deny")).Code);
     }
 
+    [Theory]
+    [InlineData("acme.billing", 2)]
+    [InlineData("User:billing", 2)]
+    [InlineData("billing", 0)]
+    public async Task A_quota_names_a_principal_too(string application, int code)
+    {
+        await using var api = await ControlApi.StartAsync();
+        Assert.Equal(code, (await api.FedAsync($"quota set acme/{application} produce=1MB/s")).Code);
+    }
+
     private static async Task RefusesAsync(string hint, params string[] words)
     {
         await using var api = await ControlApi.StartAsync();

@@ -202,6 +202,11 @@ public sealed class TenantExportTests : IDisposable
 
         foreach (var (application, client) in Some(random, [("", ""), (Name(), ""), ("", Name()), (Name(), Name())]))
         {
+            if (new AclMistakes(ledger.Image, tenant).InQuota(application, [new("produce", 1)]) is not null)
+            {
+                continue;
+            }
+
             foreach (var dimension in Some(random, ["produce", "requests", "connections", "storage"]))
             {
                 ledger.Do(new FederationCommand.SetQuotas(tenant, application, client, [new(dimension, One(random, 0, 500, 2_000_000, 1 << 20, random.Next()))]));

@@ -5,7 +5,7 @@ using Protocol.Contracts.Control;
 namespace Federation.Control.Tenants.Wishes;
 
 /// <summary>Plans a tenant's ACLs and its default for resources without ACLs, as one command.</summary>
-internal sealed class AclPlanner(TenantDraft draft)
+internal sealed class AclPlanner(TenantDraft draft, AclMistakes mistakes)
 {
     private AclSet Planned => draft.Image.Tenants.Find(draft.Tenant)!.Acls;
 
@@ -20,7 +20,7 @@ internal sealed class AclPlanner(TenantDraft draft)
         }
 
         // An export describes closed resources with ACLs.
-        var wanted = wish.Acls is null ? [.. before.All] : Read(wish.Acls, MistakesOf(wish));
+        var wanted = wish.Acls is null ? [.. before.All] : Read(wish.Acls);
         var added = wanted.Except(before.All).Except(before.Closed).ToList();
         var removed = before.All.Except(wanted).ToList();
         var command = new FederationCommand.ChangeAcls(draft.Tenant, added, removed) { Default = wantedDefault };
@@ -39,12 +39,7 @@ internal sealed class AclPlanner(TenantDraft draft)
         }
     }
 
-    private AclMistakes MistakesOf(TenantWish wish) => new(
-        draft.Image, draft.Tenant,
-        (wish.Credentials ?? []).OfType<string>()
-            .Select(name => KeyValuePair.Create(name, wish.Principals?.GetValueOrDefault(name) ?? name)));
-
-    private List<Acl> Read(AclBody[] bodies, AclMistakes mistakes)
+    private List<Acl> Read(AclBody[] bodies)
     {
         // A file that was applied before stays valid.
         var present = Planned.All.Union(Planned.Closed);

@@ -26,7 +26,7 @@ internal sealed class QuotaPlanner(TenantDraft draft)
     }
 
     /// <summary>Plans all limits of applications and client ids, and adds the commands to the draft.</summary>
-    public void PlanApplications(IReadOnlyList<ApplicationLimits?> wanted)
+    public void PlanApplications(IReadOnlyList<ApplicationLimits?> wanted, Core.Tenancy.Acls.AclMistakes mistakes)
     {
         var named = new HashSet<(string Application, string Client)>();
         foreach (var (at, entry) in wanted.Index())
@@ -35,7 +35,7 @@ internal sealed class QuotaPlanner(TenantDraft draft)
             var (limits, why) = QuotaControl.Read(entry?.Limits ?? []);
             why ??= application.Length + client.Length == 0 ? "name an `application`, a `client-id`, or both; limits of the whole tenant belong below `quotas`"
                 : !named.Add((application, client)) ? "an earlier entry has the same application and client id: put both together"
-                : null;
+                : mistakes.InQuota(application, limits!);
             if (why is not null)
             {
                 draft.Problem(path, why);

@@ -4,6 +4,7 @@ using Federation.Core.Homes;
 using Federation.Core.Importing;
 using Federation.Core.Onboarding;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Acls;
 using Federation.Core.Tenancy.Policies;
 using Kernel;
 using Kernel.Machines;
@@ -76,6 +77,9 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             return null;
         }
 
+        var principals = (wish.Credentials ?? []).OfType<string>()
+            .Select(credential => KeyValuePair.Create(credential, wish.Principals?.GetValueOrDefault(credential) ?? credential));
+        var mistakes = new AclMistakes(draft.Image, name, principals);
         var quotaPlanner = new QuotaPlanner(draft);
         var quotas = quotaPlanner.PlanTenant(wish);
         if (quotas is not null && account is not null)
@@ -85,7 +89,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
 
         if (wish.ApplicationQuotas is { } applications)
         {
-            quotaPlanner.PlanApplications(applications);
+            quotaPlanner.PlanApplications(applications, mistakes);
         }
 
         var firstRule = draft.Changes.Count;
@@ -121,7 +125,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         Array.ForEach(wish.Topics ?? [], topics.Plan);
         bundles.CheckTopics();
         var standbys = StandbyPlan.Of(draft, wish.Standbys, isNew: account is null);
-        new AclPlanner(draft).Plan(wish);
+        new AclPlanner(draft, mistakes).Plan(wish);
         draft.Changes.AddRange(ruleChanges);
         var credentials = PlanCredentials();
 

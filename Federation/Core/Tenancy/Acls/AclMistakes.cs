@@ -31,11 +31,23 @@ internal sealed class AclMistakes
     }
 
     /// <summary>Why a valid ACL would not match, and what to write instead; null if nothing is wrong.</summary>
-    public string? In(Acl acl) => InPrincipal(Bare(acl.Principal)) ?? InName(acl) ?? InHost(acl.Host) ?? InOperation(acl);
+    public string? In(Acl acl) => InPrincipal(Bare(acl.Principal), "ACL") ?? InName(acl) ?? InHost(acl.Host) ?? InOperation(acl);
 
-    /// <summary>The same for the principal of any rule.</summary>
+    /// <summary>The same for a quota, which names a principal too. The quotas of an application that has some can still be changed.</summary>
+    /// <param name="application">Empty for a quota of the whole tenant or of a client id.</param>
+    public string? InQuota(string application, IEnumerable<FederationCommand.QuotaChange> changes)
+    {
+        if (application.Length == 0 || changes.All(static change => change.Rate is null)
+            || _image.Quotas.Values.Any(quota => quota.Tenant == _tenant && quota.Application == application))
+        {
+            return null;
+        }
+
+        return Bare(application) != application ? "a quota names its principal without 'User:'" : InPrincipal(application, "quota");
+    }
+
     /// <param name="name">Without "User:".</param>
-    public string? InPrincipal(string name)
+    private string? InPrincipal(string name, string rule)
     {
         if (name == Acl.Wildcard || _principals.Contains(name))
         {
@@ -60,7 +72,7 @@ internal sealed class AclMistakes
         // The subject of a certificate has commas.
         if (!name.Contains('=') && name.Any(static c => c is ',' or '*'))
         {
-            return $"'{name}' is not one principal: write one ACL for each principal, or * for all";
+            return $"'{name}' is not one principal: write one {rule} for each principal, or * for all";
         }
 
         var bare = name.StartsWith($"{_tenant}.", StringComparison.Ordinal) ? name[(_tenant.Length + 1)..] : name;

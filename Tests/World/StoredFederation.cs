@@ -311,6 +311,7 @@ internal sealed class StoredFederation(FederationProcess federation)
         await FedAsync("quota set acme/app produce=4MB/s");
         await FedAsync("quota set acme fetch=none");
         await FedAsync("policy set acme acks=all max-record=1MB");
+        await FedAsync("acl default allow --tenant acme");
         await FedAsync("acl add --tenant acme --principal app --operation all --topic invoices");
         await FedAsync("acl add --tenant acme --principal guest --operation read --topic in --prefixed --deny");
         await FedAsync("acl add --tenant acme --principal guest --operation read --group g");

@@ -4,8 +4,8 @@ using Federation.Core.Tenancy.Acls;
 namespace Federation.Core.Importing;
 
 /// <summary>
-/// Turns the ACLs of a Kafka cluster into a tenant's, so that no principal gains a right. If resources without ACLs are open, leaving out an ACL is not
-/// enough: its resource has to stay closed, and a Deny has to be replaced by a wider one. Pure.
+/// Turns the ACLs of a Kafka cluster into a tenant's, so that no principal gains a right. If resources without ACLs are open, leaving
+/// out an ACL is not enough: its resource has to stay closed, and a Deny has to be replaced by a wider one. Pure.
 /// </summary>
 internal sealed class AclImport(string tenant, AuthorizerSettings settings, ImportNotes notes)
 {

@@ -60,7 +60,8 @@ public sealed class FirstAclTests : IDisposable
         Assert.Equal(0, (await api.FedAsync("acl default allow --tenant acme")).Code);
         Assert.Equal(0, (await api.FedAsync($"{Add}2")).Code);
         Assert.Equal(0, (await api.FedAsync($"{Add}2".Replace("add", "remove", StringComparison.Ordinal))).Code);
-        Assert.EndsWith("open to all principals, except Topic orders2.\n", (await api.FedAsync("acl list --tenant acme")).Errors);
+        var listed = await api.FedAsync("acl list --tenant acme");
+        Assert.EndsWith("open to all principals, except Topic orders2.\n", listed.Errors, StringComparison.Ordinal);
         using var http = new HttpClient();
         var tenant = await http.GetFromJsonAsync(new Uri(api.Url, "/v1/tenants/acme"), TenantJson.Default.TenantResource);
         Assert.Equal("allow", tenant!.AclDefault);

@@ -59,6 +59,29 @@ public sealed class SignInTests : IAsyncDisposable
         Assert.Equal(("acme.orders", "acme"), (((MetadataRequest)forwarded.Message).Topics![0].Name, _broker.Tenants[forwarded.Connection]));
     }
 
+    [Fact]
+    public async Task A_gateway_reports_which_password_a_client_has_used()
+    {
+        _view.Do(new FederationCommand.RotateCredential("acme", "alice", Accounts.Secrets("new"), OverlapMs: long.MaxValue));
+        await StartAsync();
+        await using var client = await ConnectAsync();
+        await SignInAsync(client, "acme.alice", "secret");
+        await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = [new() { Name = "orders" }] });
+        var used = Assert.Single(Assert.Single(_node.Applications.Read(["acme"])).Passwords);
+        Assert.Equal(("alice", _view.Image.Tenants.FindUser("acme.alice")!.PreviousGeneration), (used.Credential, used.Generation));
+    }
+
+    [Fact]
+    public async Task An_application_sets_no_password_in_a_tenant_without_ACLs()
+    {
+        await StartAsync();
+        await using var client = await ConnectAsync();
+        await SignInAsync(client, "acme.alice", "secret");
+        var request = new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "admin", Mechanism = 1 }] };
+        var answer = await Door.CallAsync<AlterUserScramCredentialsResponse>(client, 0, request);
+        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, (ErrorCode)Assert.Single(answer.Results).ErrorCode);
+    }
+
     [Theory]
     [InlineData("acme.alice", "wrong")]
     [InlineData("acme.nobody", "secret")]

@@ -44,12 +44,13 @@ public sealed class DenyByDefaultTests
     }
 
     [Fact]
-    public void Without_ACLs_only_admin_changes_ACLs_passwords_and_quotas() => Assert.Equal((4, 0), (ChangesOf("admin"), ChangesOf("shop")));
+    public void Without_ACLs_only_admin_changes_ACLs_passwords_and_quotas() =>
+        Assert.Equal((4, 0), (ChangesOf("admin"), ChangesOf("shop")));
 
     [Fact]
     public void A_permission_lets_an_application_change_them()
     {
-        var alter = Payroll with { Resource = Cluster, Name = Acl.ClusterName, Operation = Alter };
+        var alter = Payroll with { Resource = AclResource.Cluster, Name = Acl.ClusterName, Operation = Alter };
         _ledger.Do(new FederationCommand.ChangeAcls("acme", [alter], []));
         Assert.Equal(3, ChangesOf("hr"));
         _ledger.Do(new FederationCommand.ChangeAcls("acme", [alter with { Operation = AlterConfigs }], []));
@@ -63,7 +64,8 @@ public sealed class DenyByDefaultTests
         _ledger.Do(new FederationCommand.ChangeAcls("acme", [Payroll], []));
         Assert.True(May("orders-service", Write, Topic, "orders-eu") && May("orders-service", Write, TransactionalId, "orders"));
         Assert.True(May("billing-service", Read, Topic, "orders-eu") && May("billing-service", Read, Group, "billing"));
-        Assert.True(May("billing-service", Write, Topic, "invoices") && May("billing-service", Create, Cluster, Acl.ClusterName));
+        Assert.True(May("billing-service", Write, Topic, "invoices"));
+        Assert.True(May("billing-service", Create, AclResource.Cluster, Acl.ClusterName));
 
         // An upgrade widens no access.
         Assert.False(May("billing-service", Write, Topic, "orders-eu") || May("admin", Read, Topic, "orders-eu"));
@@ -90,7 +92,8 @@ public sealed class DenyByDefaultTests
     [Fact]
     public void A_denial_for_admin_is_refused_because_it_would_deny_nothing()
     {
-        var change = new FederationCommand.ChangeAcls("acme", [Payroll with { Principal = Acl.Admin, Permission = AclPermission.Deny }], []);
+        var denial = Payroll with { Principal = Acl.Admin, Permission = AclPermission.Deny };
+        var change = new FederationCommand.ChangeAcls("acme", [denial], []);
         Assert.Equal(FederationError.Invalid, _ledger.Decide(change, default).Reply.Error);
         _ledger.Do(change with { Default = AclDefault.Allow });
         Assert.False(May("admin", Read, Topic, "payroll"));
@@ -135,7 +138,7 @@ public sealed class DenyByDefaultTests
     private void AssertOnlyAdminMay()
     {
         (AclResource Type, string Name)[] all =
-            [(Topic, "payroll"), (Topic, "orders"), (Group, "g"), (TransactionalId, "t"), (Cluster, Acl.ClusterName)];
+            [(Topic, "payroll"), (Topic, "orders"), (Group, "g"), (TransactionalId, "t"), (AclResource.Cluster, Acl.ClusterName)];
         foreach (var (type, name) in all)
         {
             Assert.All([Read, Write, Describe], operation =>

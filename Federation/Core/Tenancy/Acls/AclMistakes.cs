@@ -33,7 +33,7 @@ internal sealed class AclMistakes
     /// <summary>Why a valid ACL would not match, and what to write instead; null if nothing is wrong.</summary>
     public string? In(Acl acl) => InPrincipal(Bare(acl.Principal), "ACL") ?? InName(acl) ?? InHost(acl.Host) ?? InOperation(acl);
 
-    /// <summary>The same for a quota, which names a principal too. The quotas of an application that has some can still be changed.</summary>
+    /// <summary>The same for the principal of a quota. The quotas of an application that has some can still be changed.</summary>
     /// <param name="application">Empty for a quota of the whole tenant or of a client id.</param>
     public string? InQuota(string application, IEnumerable<FederationCommand.QuotaChange> changes)
     {

@@ -291,7 +291,7 @@ internal static class TenantCommands
             $"{c.Name}: works until {c.PreviousPasswordUntil:u}" + c.PreviousPasswordClients switch
             {
                 null => "",
-                [] => "; no Kafka client is connected with it",
+                [] => "; no connected client reads or writes with it",
                 var clients => $"; in use: {string.Join(", ", clients)}",
             },
         }),

@@ -36,7 +36,11 @@ internal sealed class AclChanges(ControlNode control)
 
         var (connected, isComplete) = await control.Applications.ConnectedAsync(change.Tenant, cancel).ConfigureAwait(false);
         var unseen = isComplete ? [] : Lockout.Recent(image, change.Tenant, control.Tenants.Clock.WallMs);
-        return Lockout.Describe(image, change.Tenant, after, connected.Select(static one => one.Client).Concat(unseen));
+
+        // A client counts as an application only when it has read, written or joined something.
+        var (clients, _) = await control.ClientsAsync(change.Tenant, cancel).ConfigureAwait(false);
+        var idle = clients.SelectMany(static one => one.Principals).Select(principal => Lockout.Idle(change.Tenant, principal));
+        return Lockout.Describe(image, change.Tenant, after, connected.Select(static one => one.Client).Concat(idle).Concat(unseen));
     }
 
     /// <summary>Executes a change. A leader of release d0d43aa accepts a new default, but ignores it.</summary>

@@ -48,7 +48,7 @@ internal sealed class PreviousPasswords(ControlNode control)
         var credentials = await WithClientsAsync(found, cancel).ConfigureAwait(false);
         var users = Array.Find(credentials, one => one.Name == name)?.PreviousPasswordClients is { Length: > 0 } clients
             ? $"It is in use: {string.Join(", ", clients)}"
-            : "No Kafka client is connected with it now, but others may still have it";
+            : "No connected client reads or writes with it, but others may still have it";
         return outcome with { Message = $"{outcome.Message}. {users}. To end it, confirm with --yes (API: ?confirm=true)" };
     }
 }

@@ -73,6 +73,7 @@ internal sealed class CreateAclsApi : GatewayApi<CreateAclsRequest, CreateAclsRe
         }
 
         var applications = connection.Tenant.Applications.Read().Where(static one => one.Connections > 0)
+            .Append(Lockout.Idle(change.Tenant, connection.AclPrincipal))
             .Concat(Lockout.Recent(image, change.Tenant, connection.Clock.WallMs));
         return Lockout.Describe(image, change.Tenant, AclRules.After(before, change), applications) is { } lockout
             ? $"With its first ACL, {lockout}. Add their ACLs in the same request, or let an operator confirm: "

@@ -36,6 +36,14 @@ public sealed class FirstAclTests : IDisposable
     }
 
     [Fact]
+    public async Task A_client_that_has_only_signed_in_is_named_too()
+    {
+        await using var api = await StartAsync();
+        api.Regions["us"] = new FakeRegion("us") { Connected = [new("acme", ClientSoftware.Unknown, 1) { Principals = ["User:quiet"] }] };
+        Assert.Contains("locks out quiet (no ACL). ", (await api.FedAsync(Add)).Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task It_needs_no_confirmation_if_it_allows_all_that_they_do()
     {
         await using var api = await StartAsync(Billing);

@@ -58,7 +58,11 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     {
         Gateways = Gateways,
         SilentSinceMs = SilentSinceMs,
+        Clients = Connected,
     };
+
+    /// <summary>The clients that are connected to its gateways.</summary>
+    public IReadOnlyList<ConnectedClients> Connected { get; init; } = [];
 
     public long? SilentSinceMs { get; init; }
 

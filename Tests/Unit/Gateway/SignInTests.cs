@@ -66,7 +66,9 @@ public sealed class SignInTests : IAsyncDisposable
         await StartAsync();
         await using var client = await ConnectAsync();
         await SignInAsync(client, "acme.alice", "secret");
-        await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = [new() { Name = "orders" }] });
+        _broker.Answer = r =>
+            ValueTask.FromResult<IWireMessage?>(r.Message is HeartbeatRequest ? new HeartbeatResponse() : _broker.DefaultMetadata());
+        await Door.CallAsync<HeartbeatResponse>(client, 4, new HeartbeatRequest { GroupId = "billing" });
         var used = Assert.Single(Assert.Single(_node.Applications.Read(["acme"])).Passwords);
         Assert.Equal(("alice", _view.Image.Tenants.FindUser("acme.alice")!.PreviousGeneration), (used.Credential, used.Generation));
     }

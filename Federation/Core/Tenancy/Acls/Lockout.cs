@@ -17,8 +17,15 @@ internal static class Lockout
     public static IEnumerable<ClientApplication> Recent(FederationImage image, string tenant, long wallMs) =>
         from kind in (UseKind[])[UseKind.Other, UseKind.Read, UseKind.Write]
         from use in UseRules.DaysOf(image, tenant, kind)
-        where use.Value >= UseRules.DayOf(wallMs) - 1 && use.Key.StartsWith(Acl.UserPrefix, StringComparison.Ordinal)
-        select new ClientApplication(tenant, use.Key[Acl.UserPrefix.Length..], "", ClientSoftware.Unknown);
+        where use.Value >= UseRules.DayOf(wallMs) - 1
+        select Idle(tenant, use.Key);
+
+    /// <summary>An application of which only the principal is known, as ACLs name it.</summary>
+    public static ClientApplication Idle(string tenant, string principal)
+    {
+        var user = principal.StartsWith(Acl.UserPrefix, StringComparison.Ordinal) ? principal[Acl.UserPrefix.Length..] : principal;
+        return new(tenant, user, "", ClientSoftware.Unknown);
+    }
 
     /// <summary>A sentence that names the applications that the change locks out, and what they lack; null if there are none.</summary>
     public static string? Describe(FederationImage image, string tenant, AclSet after, IEnumerable<ClientApplication> applications)

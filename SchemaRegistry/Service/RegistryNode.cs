@@ -147,6 +147,9 @@ public sealed class RegistryNode : IAsyncDisposable
     internal IEnumerable<(string Tenant, OldLogFollower Follower)> OldLogs =>
         _registries.Opened.Select(static tenant => (tenant.Registry.Tenant, tenant.OldLog));
 
+    /// <summary>The registries that are open.</summary>
+    internal IEnumerable<TenantRegistry> Opened => _registries.Opened.Select(static tenant => tenant.Registry);
+
     /// <summary>Begins to follow a tenant's old registry, unless this node does so already.</summary>
     internal void FollowOldLog(string tenant) => _registries.Of(tenant).OldLog.Start();
 

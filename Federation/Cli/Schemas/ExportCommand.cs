@@ -92,7 +92,8 @@ internal static class ExportCommand
         var encrypts = schemas.Exists(static line => line.RuleSet?.GetRawText().Contains("\"ENCRYPT", StringComparison.Ordinal) == true);
         try
         {
-            return await new KeyExport(session.Registry, session.Cancel).ReadAsync(search).ConfigureAwait(false);
+            var keys = await new KeyExport(session.Registry, session.Cancel).ReadAsync(search).ConfigureAwait(false);
+            return keys.ConvertAll(key => key.WithoutSecrets(session.Say, "Clients that need them take them from their own settings"));
         }
         catch (CliException e) when (!encrypts)
         {

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using SchemaRegistry.Core.Keys;
 
 namespace Federation.Cli.Schemas;
 
@@ -42,6 +43,20 @@ internal sealed record ExportedKey
     [JsonIgnore]
     public bool IsComplete => this is { KekName: null, Subject: null, Name.Length: > 0, KmsType: not null, KmsKeyId: not null }
         or { KekName.Length: > 0, Subject.Length: > 0, Version: > 0, Algorithm: not null, EncryptedKeyMaterial: not null };
+
+    /// <summary>The key without credentials for the key service. Tells the user which ones it had.</summary>
+    /// <param name="advice">Follows their names.</param>
+    public ExportedKey WithoutSecrets(Action<string> say, string advice)
+    {
+        var secrets = KmsSecrets.Among(KmsProps?.Keys.AsEnumerable() ?? []);
+        if (secrets is [])
+        {
+            return this;
+        }
+
+        say($"{this}: the secrets {string.Join(", ", secrets)} are left out of its kmsProps. {advice}");
+        return this with { KmsProps = KmsProps!.ExceptBy(secrets, static property => property.Key).ToDictionary() };
+    }
 
     public string PathToCreate() => IsKek ? Keks : $"{Keks}/{Uri.EscapeDataString(KekName!)}/deks/{SubjectText.Segment(Subject!)}";
 

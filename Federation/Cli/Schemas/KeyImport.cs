@@ -31,7 +31,7 @@ internal sealed record KeyImport(List<ExportedKey> Missing, List<string> Conflic
         {
             try
             {
-                var body = key with { Shared = null };
+                var body = key.WithoutSecrets(session.Say, "Rotate them, because the file has them") with { Shared = null };
                 await session.Registry.SendAsync(HttpMethod.Post, key.PathToCreate(), body, type, type, session.Cancel)
                     .ConfigureAwait(false);
             }

@@ -34,6 +34,11 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "Nothing was overwritten. Keep each consumer at the registry of its producers. When no needed record is encrypted with the "
         + "tenant's own key, delete that key permanently. The old registry's key is then imported.");
 
+    public static readonly FindingKind KmsSecretsExposed = new(
+        "kms-secrets-exposed",
+        Severity.Warning,
+        "Rotate these secrets in the key service. Then send `{\"secretsRotated\":true}` with PUT to each KEK in the tenant's registry.");
+
     public static readonly FindingKind SchemaIdsCollide = new(
         "schema-ids-collide",
         Severity.Critical,

@@ -76,6 +76,8 @@ internal sealed class RegistryPart : IRegionPart
     public IReadOnlyList<Finding> Findings() =>
     [
         .. _registry!.OldLogs.SelectMany(static one => OldRegistries.FindingsOf(one.Tenant, one.Follower.Report)),
+        .. _registry.Opened.Where(one => HomeOf(one.Tenant).IsHere)
+            .SelectMany(static one => ExposedSecrets.FindingsOf(one.Tenant, one.Image.Keys)),
         .. _shared.Findings(_registry),
         .. _mirrors.Findings,
     ];

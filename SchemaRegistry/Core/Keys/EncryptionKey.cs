@@ -18,6 +18,9 @@ internal sealed record EncryptionKey(KeyId Id)
 
     public string? Doc { get; init; }
 
+    /// <summary>The names of the secrets that the log has had in this KEK's properties, until the tenant has rotated them.</summary>
+    public IReadOnlyList<string> ExposedSecrets { get; init; } = [];
+
     /// <summary>The wrapped DEK in base64.</summary>
     public string? Material { get; init; }
 
@@ -37,6 +40,9 @@ internal sealed record EncryptionKey(KeyId Id)
 
     /// <summary>A hash of what decides whether records can be decrypted.</summary>
     public string ContentDigest => KeyId.DigestOf($"{KmsType}\n{KmsKeyId}\n{Material}");
+
+    /// <summary>See <see cref="KmsSecrets"/>.</summary>
+    public EncryptionKey WithoutSecrets() => this with { KmsProperties = KmsProperties.RemoveRange(KmsSecrets.Among(KmsProperties.Keys)) };
 }
 
 /// <summary>A new or changed key; null deletes it permanently.</summary>

@@ -42,6 +42,7 @@ internal static class KeyJson
         Write(writer, key);
         writer.WriteString("fingerprint", key.Fingerprint);
         WriteText(writer, "imported", key.Imported);
+        WriteTexts(writer, "exposedSecrets", key.ExposedSecrets);
         if (key.PendingAt is { } offset)
         {
             writer.WriteNumber("pendingAt", offset);
@@ -63,6 +64,20 @@ internal static class KeyJson
 
     public static ImmutableSortedDictionary<string, string> ReadProperties(JsonElement json) =>
         EncryptionKey.NoProperties.SetItems(ReadMap(json, "kmsProps"));
+
+    /// <summary>Reads a record of our log. Earlier releases stored secrets, of which only the names are kept.</summary>
+    public static KeyRecord? ReadStored(JsonElement key, JsonElement? value)
+    {
+        var record = ReadRecord(key, value);
+        if (record?.Key is not { } read)
+        {
+            return record;
+        }
+
+        var known = TryMember(value!.Value, "exposedSecrets", out var names) ? Texts(names) : [];
+        string[] exposed = [.. known.Union(KmsSecrets.Among(read.KmsProperties.Keys))];
+        return exposed is [] ? record : KeyRecord.Of(read.WithoutSecrets() with { ExposedSecrets = exposed });
+    }
 
     /// <summary>Reads a record of our log, or of Confluent's topic for keys; null if it names no key.</summary>
     public static KeyRecord? ReadRecord(JsonElement key, JsonElement? value)

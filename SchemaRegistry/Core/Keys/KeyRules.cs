@@ -138,6 +138,11 @@ internal static class KeyRules
             return $"it has more than {MaxContentChars} characters, or more than {MaxProperties} kmsProps";
         }
 
+        if (KmsSecrets.Among(key.KmsProperties.Keys) is [var secret, ..])
+        {
+            return $"all principals can read kmsProps, so it cannot have the secret {secret}. Put that into the clients' own settings";
+        }
+
         if (key.Id.Kek is "" or "." or ".." or { Length: > KeyId.MaxNameChars } || key.Id.Kek.Any(char.IsControl))
         {
             return $"name must have 1 to {KeyId.MaxNameChars} printable characters, and cannot be '.' or '..'";

@@ -34,7 +34,10 @@ internal static class OldKeyMerge
         let present = own.Find(key.Id)
         let state = KeyId.DigestOf(Encoding.UTF8.GetString(RecordCodec.EncodeValue(KeyRecord.Of(key))!))
         where present?.Imported != state && !Collides(own, key)
-        select KeyRecord.Of(key with { Imported = state, Fingerprint = present?.Fingerprint ?? key.ContentDigest });
+        select KeyRecord.Of(key.WithoutSecrets() with
+        {
+            Imported = state, Fingerprint = present?.Fingerprint ?? key.ContentDigest, ExposedSecrets = present?.ExposedSecrets ?? [],
+        });
 
     /// <summary>Whether the tenant has created another key with the id of an old one.</summary>
     public static bool Collides(KeySet own, EncryptionKey old) =>

@@ -47,7 +47,7 @@ internal sealed class KeyView(Call call)
             return key;
         }
 
-        // Other properties may be the owner's credentials for its key service.
+        // Other properties describe the owner's account at its key service.
         var hidden = key.KmsProperties.Keys.Where(static name => !name.StartsWith("encrypt.", StringComparison.Ordinal));
         return key.Id.IsKek
             ? key with { Doc = null, KmsProperties = key.KmsProperties.RemoveRange(hidden) }

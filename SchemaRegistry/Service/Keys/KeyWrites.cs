@@ -32,10 +32,12 @@ internal static class KeyWrites
         using var body = await call.BodyAsync();
         var wanted = RequestBodies.Read(body.RootElement, json => ReadKek(call.Value(0), json));
         var (hasDoc, hasProperties) = (body.RootElement.TryGetProperty("doc", out _), body.RootElement.TryGetProperty("kmsProps", out _));
+        var isRotated = RequestBodies.Read(body.RootElement, static json => ContractsJson.Flag(json, "secretsRotated") == true);
         var update = new UpdateKey(wanted.Id, kek => kek with
         {
             Doc = hasDoc ? wanted.Doc : kek.Doc,
             KmsProperties = hasProperties ? wanted.KmsProperties : kek.KmsProperties,
+            ExposedSecrets = isRotated ? [] : kek.ExposedSecrets,
         });
         return Written(call, await call.Keys.UpdateAsync(update, call.Http.RequestAborted));
     }

@@ -87,7 +87,7 @@ public sealed class SharedTopicTests : IAsyncLifetime
     public async Task A_reader_gets_the_wrapped_keys_of_the_topic_and_no_others()
     {
         await KeysApiTests.RunBelowAsync(_host, "/tenants/shop", """
-            POST / {"name":"k","kmsProps":{"token":"t","encrypt.alternate.kms.key.ids":"j"},"kmsType":"t","kmsKeyId":"i","doc":"d"} => ok
+            POST / {"name":"k","kmsProps":{"user":"t","encrypt.alternate.kms.key.ids":"j"},"kmsType":"t","kmsKeyId":"i","doc":"d"} => ok
             POST / {"name":"other","kmsType":"t","kmsKeyId":"i"} => ok
             POST /k/deks/orders-value {"encryptedKeyMaterial":"AAAA"} => ok
             POST /k/deks/orders-eu-value {"encryptedKeyMaterial":"BBBB"} => ok

@@ -61,7 +61,7 @@ internal static class OwnKeys
         var kind = keyType == "NOOP" ? ContractsJson.Text(key, Kind) : keyType;
         if (kind == Encryption)
         {
-            return KeyJson.ReadRecord(key, value);
+            return KeyJson.ReadStored(key, value);
         }
 
         if (kind == HighestId)

@@ -121,15 +121,21 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
 
     private async Task SendAsync(TopicReader reader, Page page, CancellationToken cancel)
     {
-        await _records.PrepareAsync(page.Records).ConfigureAwait(false);
+        var prepared = await _records.PrepareAsync(page.Records).ConfigureAwait(false);
         var cursor = page.Start.Copy();
         if (_lastId is null)
         {
             WriteCursor("position", reader.TextOf(cursor));
         }
 
-        foreach (var record in page.Records)
+        foreach (var (index, record) in page.Records.Index())
         {
+            if (index == prepared)
+            {
+                await call.FlushAsync(page).ConfigureAwait(false);
+                prepared = await _records.PrepareAsync(page.Records, index).ConfigureAwait(false);
+            }
+
             if (call.Conversions.Budget.IsUsedUp)
             {
                 await call.FlushAsync().ConfigureAwait(false);

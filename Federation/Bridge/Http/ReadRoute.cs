@@ -26,13 +26,13 @@ internal static class ReadRoute
         var reader = await TopicReader.OpenAsync(call.Session, query.Options, ended.Token).ConfigureAwait(false);
         using var page = await reader.ReadAsync((int)(query.Limit ?? DefaultLimit), query.Wait, ended.Token).ConfigureAwait(false);
         var records = new RecordJson(call, query.Format, query.ShowsDates);
-        await records.PrepareAsync(page.Records).ConfigureAwait(false);
+        var prepared = await records.PrepareAsync(page.Records).ConfigureAwait(false);
         using (var json = call.Begin())
         {
             json.WriteStartObject();
             json.WriteStartArray("records"u8);
             var (sent, count) = (0L, 0);
-            while (count < page.Records.Count && !call.Conversions.Budget.IsUsedUp)
+            while (count < prepared && !call.Conversions.Budget.IsUsedUp)
             {
                 await records.WriteAsync(json, page.Records[count++]).ConfigureAwait(false);
                 if (json.BytesCommitted + json.BytesPending - sent >= PartBytes)

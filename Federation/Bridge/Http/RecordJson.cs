@@ -22,37 +22,30 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
     /// <summary>Larger values are shown as text.</summary>
     private const int MaxParsedBytes = 2 * 1024 * 1024;
 
-    /// <summary>Each id is a request to the registry, and binary values can look like any id. Further ones in a page are not looked up.</summary>
-    private const int MaxSchemasPerPage = 64;
+    /// <summary>Each id is a request to the registry, and binary values can look like any id. So this many are found at a time.</summary>
+    private const int MaxSchemasAtOnce = 64;
 
     private static readonly Names Key = new("key");
     private static readonly Names Value = new("value");
 
-    private readonly Dictionary<SchemaId, (RecordSchema? Schema, string? Error)> _schemas = [];
+    // The subjects of keys and of values can be in different contexts, where one id means different schemas.
+    private readonly Dictionary<(string Part, SchemaId Id), (RecordSchema? Schema, string? Error)> _schemas = [];
 
-    /// <summary>Finds the schemas of the records that are written next. Throws <see cref="ProblemException"/> if the registry cannot be asked now.</summary>
-    public async ValueTask PrepareAsync(List<StoredRecord> records)
+    /// <summary>
+    /// Finds the schemas of some records from a position on. Returns the position behind them: only they can be written until the next call.
+    /// Throws <see cref="ProblemException"/> if the registry cannot be asked now.
+    /// </summary>
+    public async ValueTask<int> PrepareAsync(List<StoredRecord> records, int first = 0)
     {
         _schemas.Clear();
-        SchemaCatalog? catalog = null;
-        var parts = records.SelectMany(record => new[] { (DataOf(record, "key"), "key"), (DataOf(record, "value"), "value") });
-        foreach (var (data, part) in format == RecordFormat.Json ? parts : [])
+        var end = format == RecordFormat.Json ? first : records.Count;
+        for (; end < records.Count && _schemas.Count < MaxSchemasAtOnce; end++)
         {
-            if (data is not { Schema: var id } || _schemas.ContainsKey(id) || _schemas.Count >= MaxSchemasPerPage)
-            {
-                continue;
-            }
-
-            try
-            {
-                catalog ??= await call.Session.SchemasAsync().ConfigureAwait(false);
-                _schemas[id] = (await catalog.OfAsync(id, $"{call.Topic}-{part}", call.Aborted).ConfigureAwait(false), null);
-            }
-            catch (SchemaLookupException e)
-            {
-                _schemas[id] = RegistryClient.ProblemOf(e) is { IsRetriable: true } problem ? throw new ProblemException(problem) : (null, e.Message);
-            }
+            await FindAsync(records[end], "key").ConfigureAwait(false);
+            await FindAsync(records[end], "value").ConfigureAwait(false);
         }
+
+        return end;
     }
 
     public async ValueTask WriteAsync(Utf8JsonWriter json, StoredRecord record)
@@ -77,6 +70,25 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
         json.WriteEndObject();
     }
 
+    private async ValueTask FindAsync(StoredRecord record, string part)
+    {
+        if (DataOf(record, part) is not { Schema: var id } || _schemas.ContainsKey((part, id)))
+        {
+            return;
+        }
+
+        try
+        {
+            var catalog = await call.Session.SchemasAsync().ConfigureAwait(false);
+            _schemas[(part, id)] = (await catalog.OfAsync(id, $"{call.Topic}-{part}", call.Aborted).ConfigureAwait(false), null);
+        }
+        catch (SchemaLookupException e)
+        {
+            var problem = RegistryClient.ProblemOf(e);
+            _schemas[(part, id)] = problem.IsRetriable ? throw new ProblemException(problem) : (null, e.Message);
+        }
+    }
+
     private SchemaData? DataOf(StoredRecord record, string part) => format != RecordFormat.Json ? null : SchemaData.Of(
         part == "key" ? record.Key : record.Value, Array.FindLast(record.Headers, header => header.Key == SchemaData.HeaderOf(part)).Value);
 
@@ -90,8 +102,9 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
         {
             json.WriteBase64(names.Own, bytes);
         }
-        else if (data is not null && _schemas.TryGetValue(data.Schema, out var found))
+        else if (data is not null)
         {
+            var found = _schemas[(names.Part, data.Schema)];
             WriteWithSchema(json, names, bytes, data, found.Schema, found.Error);
         }
         else if (!Utf8.IsValid(bytes))
@@ -127,6 +140,8 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
     /// <summary>The members that can have a key or a value.</summary>
     private sealed class Names(string part)
     {
+        public string Part => part;
+
         public JsonEncodedText Own { get; } = JsonEncodedText.Encode(part);
 
         public JsonEncodedText Text { get; } = JsonEncodedText.Encode($"{part}_text");

@@ -45,7 +45,10 @@ internal static class ExportCommand
     private static async Task<ExportFile> ReadAsync(SchemaSession session, string? prefix)
     {
         var search = SubjectText.Search(prefix, session.Context);
-        var all = await session.Registry.SchemasAsync(search, "&deleted=true&aliases=true", session.Cancel).ConfigureAwait(false);
+
+        // Without `complete`, a registry leaves out the subjects that the user may not read.
+        var all = await session.Registry.SchemasAsync(search, "&deleted=true&aliases=true&complete=true", session.Cancel)
+            .ConfigureAwait(false);
         HashSet<VersionKey>? live = null;
         if (all.Any(schema => schema.Deleted is null))
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Kernel;
+using Microsoft.AspNetCore.Http;
 using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Core.Subjects.Contracts;
@@ -22,6 +23,13 @@ internal static class SchemasApi
         var latestOnly = call.Flag("latestOnly");
         var ruleType = call.Query("ruleType");
         var aliases = call.Flag("aliases") ? AliasesOf(call.Image) : null;
+        if (call.Flag("complete") && !SubjectPrefix.Of(call).In(call.Image).All(subject => call.MayRead(subject.Name)))
+        {
+            const string Why = "The list would be incomplete, because this user may not read all of its subjects. "
+                + "Use a credential that may, or a prefix that has only readable subjects";
+            throw new RegistryException(new RegistryError(StatusCodes.Status403Forbidden, Why));
+        }
+
         var schemas = SubjectPrefix.Of(call).In(call.Image)
             .Where(subject => call.MayRead(subject.Name))
             .SelectMany(subject => Shown(subject, withDeleted, latestOnly))

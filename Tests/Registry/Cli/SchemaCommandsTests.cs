@@ -184,6 +184,29 @@ public class SchemaCommandsTests
         Assert.DoesNotContain("p:w", (await ProcessAsync(fed, "root:p:w", "schema", "list", "--help")).Out);
     }
 
+    [Fact]
+    public async Task An_export_fails_if_the_user_may_not_read_all_of_its_subjects()
+    {
+        var password = FileTenantDirectory.Hash("p");
+        var file = $$"""
+            { "tenants": [ { "name": "acme", "users": [
+              { "name": "root", "password": "{{password}}", "permissions": [ { "operations": ["*"] } ] },
+              { "name": "app", "password": "{{password}}", "permissions": [ { "subjects": ["orders*"], "operations": ["SUBJECT_READ"] },
+                { "operations": ["GLOBAL_SUBJECTS_READ", "GLOBAL_COMPATIBILITY_READ", "SUBJECT_COMPATIBILITY_READ"] } ] } ] } ] }
+            """;
+        await using var fed = await Fed.OfAsync(() => RegistryHost.StartAsync(options => options with
+        {
+            Directory = FileTenantDirectory.Parse(Encoding.UTF8.GetBytes(file)),
+            OpenLog = _ => new MemorySchemaLog(new MemorySchemaLog.Storage()),
+        }));
+        (await fed.RunAsync("register", "orders", fed.File("a.avsc", Order), "--user", "root:p")).Ends(0);
+        (await fed.RunAsync("register", "payroll", fed.File("a.avsc", Order), "--user", "root:p")).Ends(0);
+
+        var refused = (await fed.RunAsync("export", "--out", "-", "--user", "app:p")).Ends(4);
+        Assert.Equal(("", false), (refused.Out, refused.Error.Contains("payroll", StringComparison.Ordinal)));
+        Assert.Contains("orders", (await fed.RunAsync("export", "--out", "-", "--user", "app:p", "--prefix", "ord")).Ends(0).Out);
+    }
+
     /// <summary>The program itself: nobody is asked where nobody is, and the code is the process's.</summary>
     [Fact]
     public async Task Without_a_terminal_nothing_is_deleted_unasked()

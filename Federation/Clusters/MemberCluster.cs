@@ -16,6 +16,8 @@ public sealed class MemberCluster
     /// <inheritdoc cref="FederatedCluster.IsDefault"/>
     public bool IsDefault => Entry.IsDefault;
 
+    public ClusterKind Kind => Entry.Kind;
+
     /// <summary>The high bits of its producer ids.</summary>
     public int Slot { get; }
 

@@ -363,6 +363,9 @@ public sealed class ProducerStates
         return true;
     }
 
+    /// <summary>The sequence number of a producer's last record; -1 if the producer is not known.</summary>
+    public int LastSequenceOf(long producerId) => _entries.GetValueOrDefault(producerId)?.LastSequence ?? -1;
+
     /// <summary>What is known of each producer, the one that was silent longest first (KIP-664).</summary>
     public List<ActiveProducer> Describe()
     {

@@ -1,5 +1,6 @@
 using Broker.Core.Metadata;
 using Broker.Node.Partitions;
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using AnsweredPartition = Protocol.Wire.Messages.DescribeProducersResponse.TopicResponse.PartitionResponse;
@@ -18,12 +19,12 @@ internal sealed class DescribeProducersApi(PartitionTable partitions) : Api<Desc
             Topics = request.Topics.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
             {
                 Name = topic.Name,
-                Partitions = topic.PartitionIndexes.ConvertAll(index => Describe(topic.Name, index, budget)),
+                Partitions = topic.PartitionIndexes.ConvertAll(index => Describe(topic.Name, index, topic.KeyedProducerId, budget)),
             }),
         });
     }
 
-    private AnsweredPartition Describe(string topic, int index, EntryBudget<(string, int)> budget)
+    private AnsweredPartition Describe(string topic, int index, long keyedId, EntryBudget<(string, int)> budget)
     {
         if (TopicNames.WhyIllegal(topic) is { } illegal)
         {
@@ -38,6 +39,18 @@ internal sealed class DescribeProducersApi(PartitionTable partitions) : Api<Desc
                 PartitionIndex = index,
                 ErrorCode = (short)ErrorCode.UnknownTopicOrPartition,
                 ErrorMessage = partitions.FindTopic(topic) is null ? "This server does not host this topic-partition." : null,
+            };
+        }
+
+        if (KeyedProducerIds.Has(keyedId))
+        {
+            var (failure, sequence) = partition.LastSequenceOf(keyedId);
+            return new()
+            {
+                PartitionIndex = index,
+                ErrorCode = (short)failure,
+                KeyedLastSequence = sequence,
+                TopicPartitions = partitions.FindTopic(topic)?.Partitions.Count ?? 0,
             };
         }
 

@@ -297,6 +297,20 @@ public sealed partial class Partition : IFlushable
         }
     }
 
+    /// <inheritdoc cref="ProducerStates.LastSequenceOf"/>
+    public (ErrorCode Error, int Sequence) LastSequenceOf(long producerId)
+    {
+        if (OpenOrNull() is null)
+        {
+            return (Unavailable().Error, -1);
+        }
+
+        lock (Log.Gate)
+        {
+            return (ErrorCode.None, Log.Producers?.LastSequenceOf(producerId) ?? -1);
+        }
+    }
+
     /// <summary>How many records producers have left out since the last failover of the topic's home: see <see cref="ProducerStates.SkippedSince"/>.</summary>
     public long SkippedRecords()
     {

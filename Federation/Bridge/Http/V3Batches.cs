@@ -55,7 +55,8 @@ internal static class V3Batches
         {
             Write.Check(list.Records, call.IdempotencyKey);
             call.WarnAboutKey();
-            var write = await writer.Begin(list.Records, call.IdempotencyKey).Completion.ConfigureAwait(false);
+            var write = await writer.BeginAsync(list.Records, call.IdempotencyKey, call.Aborted).ConfigureAwait(false);
+            await write.Completion.ConfigureAwait(false);
             reports.AddRange(notes.Zip(write.Results));
             failure = write.Results.Select(static result => result.Problem).FirstOrDefault(static problem => problem is { IsRetriable: true } || problem?.Kind == ProblemKind.KeyReused);
         }

@@ -26,6 +26,9 @@ internal sealed class Batch(Lane lane, List<BatchPart> parts)
     /// <summary>Whether an attempt has ended without a clear answer.</summary>
     public bool MayBeWritten { get; set; }
 
+    /// <summary>How many of <see cref="WriteQueue.KeyedSequences"/> the partition has refused.</summary>
+    public int RefusedSequences { get; set; }
+
     /// <param name="builder">An empty one. The bytes stay in its memory.</param>
     public void Encode(RecordBatchBuilder builder, ProducerId producer, int sequence)
     {

@@ -55,11 +55,12 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
     /// Puts records in line, behind those of earlier calls without a key. Throws <see cref="ProblemException"/>, and writes nothing, if one of them names an unknown partition.
     /// </summary>
     /// <param name="records">Records that <see cref="Write.Check"/> has accepted.</param>
-    public Write Begin(IReadOnlyList<OutgoingRecord> records, string? idempotencyKey)
+    public async ValueTask<Write> BeginAsync(IReadOnlyList<OutgoingRecord> records, string? idempotencyKey, CancellationToken cancel)
     {
         var write = new Write(records, session.Clock.WallMs, session.Clock.Monotonic + session.Services.Options.RetryTime);
-        var queue = idempotencyKey is null ? _queue : new(topic, new KeyedProducer(session.Principal, idempotencyKey, write.Fingerprint()));
-        var chosen = Choose(records, queue.Keyed);
+        var (queue, count) = idempotencyKey is null ? (_queue, Partitions)
+            : await QueueOfAsync(write, new(session.Principal, idempotencyKey, write.Fingerprint()), cancel).ConfigureAwait(false);
+        var chosen = Choose(records, count, queue.Keyed);
         lock (_gate)
         {
             queue.Add(write, chosen);
@@ -69,9 +70,26 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
         return write;
     }
 
-    private int[] Choose(IReadOnlyList<OutgoingRecord> records, KeyedProducer? keyed)
+    /// <summary>The queue for a request with a key, and the number of partitions over which it divides its records.</summary>
+    private async Task<(WriteQueue Queue, int Partitions)> QueueOfAsync(Write write, KeyedProducer keyed, CancellationToken cancel)
     {
-        var (count, chosen, keylessBytes) = (Partitions, new int[records.Count], 0L);
+        if (write.Records.All(static record => record.Partition is not null))
+        {
+            return (new(topic, keyed), Partitions);
+        }
+
+        // On the connection of the writes, the question would hold up all others until the home has answered.
+        var first = !session.Services.Options.FindsKeys(session.Tenant, topic) ? null : await session.AskAsync(
+            connection => FirstAttempt.PartitionsAsync(connection, topic, Partitions, keyed, cancel), cancel, isPatient: true)
+            .ConfigureAwait(false);
+        var count = first ?? Partitions;
+        var (plain, named) = (keyed.Sequence, keyed.SequenceWith(Math.Min(count, KeyedProducer.MaxPartitions)));
+        return (new(topic, keyed) { KeyedSequences = first is null ? [plain, named] : [named, plain] }, count);
+    }
+
+    private int[] Choose(IReadOnlyList<OutgoingRecord> records, int count, KeyedProducer? keyed)
+    {
+        var (chosen, keylessBytes) = (new int[records.Count], 0L);
         var keyless = keyed?.PartitionOf(count) ?? (int)(Volatile.Read(ref _sticky) % (uint)count);
         for (var i = 0; i < chosen.Length; i++)
         {
@@ -131,7 +149,7 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
                     await lease.Connection.FindAsync(topic, CancellationToken.None).ConfigureAwait(false);
                 }
 
-                var request = await RequestOfAsync(lease.Connection, queue.Keyed, batches, builders).ConfigureAwait(false);
+                var request = await RequestOfAsync(lease.Connection, queue, batches, builders).ConfigureAwait(false);
                 isSent = true;
                 response = await lease.Connection.AskAsync<ProduceRequest, ProduceResponse>(request, MinProduceVersion, MaxProduceVersion, CancellationToken.None).ConfigureAwait(false);
             }
@@ -164,9 +182,9 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
         }
     }
 
-    private async ValueTask<ProduceRequest> RequestOfAsync(GatewayConnection connection, KeyedProducer? keyed, List<Batch> batches, List<RecordBatchBuilder> builders)
+    private async ValueTask<ProduceRequest> RequestOfAsync(GatewayConnection connection, WriteQueue queue, List<Batch> batches, List<RecordBatchBuilder> builders)
     {
-        var data = new ProduceRequest.TopicProduceData { Name = topic };
+        var (data, keyed) = (new ProduceRequest.TopicProduceData { Name = topic }, queue.Keyed);
         foreach (var batch in batches)
         {
             var lane = batch.Lane;
@@ -174,7 +192,7 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
             {
                 var producer = keyed is not null ? new(keyed.IdOf(batch.Parts[0].Indexes.Offset), 0) : lane.Producer ??= await ProducerAsync(connection, lane.Abandoned).ConfigureAwait(false);
                 builders.Add(FreeBuilders.TryDequeue(out var free) ? free : new());
-                batch.Encode(builders[^1], producer, keyed?.Sequence ?? lane.Sequence);
+                batch.Encode(builders[^1], producer, keyed is null ? lane.Sequence : queue.KeyedSequences[batch.RefusedSequences]);
             }
 
             data.PartitionData.Add(new() { Index = lane.Partition, Records = new(batch.Bytes) });

@@ -61,7 +61,7 @@ internal sealed class TopicWriters(Session session)
     {
         Write.Check(records, idempotencyKey);
         var writer = await FindAsync(topic, creates, isPatient, records.Max(static record => record.Partition ?? 0), cancel).ConfigureAwait(false);
-        return writer.Begin(records, idempotencyKey);
+        return await writer.BeginAsync(records, idempotencyKey, cancel).ConfigureAwait(false);
     }
 
     /// <summary>Writes the records of a request that is no part of a stream. Once they are in line, it cannot be cancelled.</summary>

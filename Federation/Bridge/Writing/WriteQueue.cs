@@ -27,6 +27,12 @@ internal sealed class WriteQueue(string topic, KeyedProducer? keyed = null)
 
     public KeyedProducer? Keyed => keyed;
 
+    /// <summary>
+    /// With a key: the sequence numbers that its batches try, in this order. An earlier attempt has the second one if it was made before an
+    /// upgrade, or on another kind of cluster.
+    /// </summary>
+    public int[] KeyedSequences { get; init; } = keyed is null ? [] : [keyed.Sequence];
+
     /// <param name="partitions">The partition of each record.</param>
     public void Add(Write write, int[] partitions)
     {
@@ -75,6 +81,11 @@ internal sealed class WriteQueue(string topic, KeyedProducer? keyed = null)
         var problem = KafkaErrors.ProblemOf(answer.ErrorCode, TopicCalls.Describe(topic), answer.ErrorMessage);
         switch (error)
         {
+            case ErrorCode.OutOfOrderSequenceNumber when batch.RefusedSequences + 1 < KeyedSequences.Length:
+                batch.RefusedSequences++;
+                batch.Bytes = default;
+                return false;
+
             case ErrorCode.OutOfOrderSequenceNumber when keyed is not null:
                 return Fail(batch, ProblemKind.KeyReused.Because("this idempotency key was used for other records"));
 

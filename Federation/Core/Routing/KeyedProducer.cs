@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Kernel;
 using Kernel.Ids;
 
 namespace Federation.Core.Routing;
@@ -11,6 +12,12 @@ namespace Federation.Core.Routing;
 /// </summary>
 public sealed class KeyedProducer
 {
+    /// <summary>The most partitions that a sequence number can name.</summary>
+    public const int MaxPartitions = Limits.MaxPartitionsPerRequest;
+
+    /// <summary>More than the records of a batch, so that its last sequence number names the same partitions as its first.</summary>
+    private const int SequencesPerPartition = 16_384;
+
     private readonly byte[] _key;
 
     /// <param name="content">A hash of the request's records, of at least four bytes.</param>
@@ -27,6 +34,16 @@ public sealed class KeyedProducer
 
     /// <summary>Whether an id belongs to a request with a key.</summary>
     public static bool Has(long producerId) => KeyedProducerIds.Has(producerId);
+
+    /// <summary>
+    /// Like <see cref="Sequence"/>, but it also stores over how many partitions the request's records were divided. A later attempt divides
+    /// them in the same way, although the topic has grown.
+    /// </summary>
+    public int SequenceWith(int partitions) => Sequence + (partitions * SequencesPerPartition);
+
+    /// <summary>The partitions that a stored batch names; 0 if it has the plain <see cref="Sequence"/>, null if it has other records.</summary>
+    public int? PartitionsIn(int lastSequence) =>
+        lastSequence >= Sequence && (lastSequence - Sequence) / SequencesPerPartition is <= MaxPartitions and var count ? count : null;
 
     /// <summary>The id for a batch.</summary>
     /// <param name="first">How many of the request's records for the same partition come before the batch.</param>

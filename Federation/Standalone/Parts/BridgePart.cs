@@ -39,6 +39,7 @@ internal sealed class BridgePart : IRegionPart
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
             IsMirror = IsMirror,
+            FindsKeys = (tenant, topic) => context.Ledger.HasSafeDefaults && !IsHomeOnKafka(tenant, topic),
             IsActiveActive = (tenant, topic) =>
                 context.Ledger.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, topic)) is { Regions.Length: > 1 },
             Examine = context.Federation.Control.Doctor.ExamineAsync,
@@ -58,6 +59,15 @@ internal sealed class BridgePart : IRegionPart
 
             var name = ActiveActiveTopic.NameIn(context.Region, image, new(tenant), topic) ?? topic;
             return gateway.Options.HomeOfCopy(QualifiedName.Of(tenant, name)) is not null;
+        }
+
+        bool IsHomeOnKafka(string tenant, string topic)
+        {
+            var image = context.Ledger.Image;
+            var name = ActiveActiveTopic.NameIn(context.Region, image, new(tenant), topic) ?? topic;
+            return image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name)) is { } federated
+                ? federated.IsOnKafka(federated.Home)
+                : context.Clusters.Of(tenant).Kind == ClusterKind.ApacheKafka;
         }
 
         // Another CA, such as that of the operators, may sign any name.

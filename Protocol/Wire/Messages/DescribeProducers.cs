@@ -17,6 +17,10 @@ public sealed partial class DescribeProducersRequest
 
         [Field("0+")]
         public List<int> PartitionIndexes { get; set; } = [];
+
+        /// <summary>Asks the topic's home only for the producer of an idempotency key. The answer then lists no producers.</summary>
+        [Field("0+", Tag = FieldAttribute.FirstOwnTag, Tagged = "0+")]
+        public long KeyedProducerId { get; set; } = -1;
     }
 }
 
@@ -53,6 +57,14 @@ public sealed partial class DescribeProducersResponse
 
             [Field("0+")]
             public List<ProducerState> ActiveProducers { get; set; } = [];
+
+            /// <summary>The last sequence number of the requested keyed producer; -1 if the partition does not know it.</summary>
+            [Field("0+", Tag = FieldAttribute.FirstOwnTag, Tagged = "0+")]
+            public int KeyedLastSequence { get; set; } = -1;
+
+            /// <summary>For a keyed producer: how many partitions the topic has. 0 if the broker cannot look for one.</summary>
+            [Field("0+", Tag = FieldAttribute.FirstOwnTag + 1, Tagged = "0+")]
+            public int TopicPartitions { get; set; }
 
             [KafkaStruct]
             public sealed partial class ProducerState

@@ -94,6 +94,20 @@ public sealed class WriteQueueTests
         Assert.StartsWith("records[0-2]: ", write.Failure()!.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_key_is_reused_only_if_the_partition_refuses_both_of_its_sequence_numbers()
+    {
+        var write = new Write([new(null, null, [])], 0, Start + TimeSpan.FromSeconds(10));
+        var queue = new WriteQueue("t", new("app", "key", write.Fingerprint())) { KeyedSequences = [5, 7] };
+        queue.Add(write, [0]);
+        var batch = Assert.Single(queue.Take(Start)!);
+        var refusal = new PartitionAnswer { ErrorCode = (short)ErrorCode.OutOfOrderSequenceNumber };
+
+        Assert.Equal((false, 1), (queue.Settle(batch, refusal, TimeSpan.Zero, Start), batch.RefusedSequences));
+        Assert.True(queue.Settle(batch, refusal, TimeSpan.Zero, Start));
+        Assert.Equal(Federation.Bridge.ProblemKind.KeyReused, write.Failure()!.Kind);
+    }
+
     /// <summary>A gateway of another release must recognize a repeated request.</summary>
     [Fact]
     public void The_ids_and_the_sequence_of_a_key_never_change()

@@ -56,6 +56,19 @@ public class TransactionAccessTests
     }
 
     [Fact]
+    public void An_idempotency_key_is_searched_only_in_topics_that_the_client_may_write()
+    {
+        var access = Alice(Allow(AclResource.Topic, "in", AclOperation.Read), Allow(AclResource.Topic, "out", AclOperation.Write));
+        var id = global::Kernel.Ids.KeyedProducerIds.Of(1);
+        var describe = new DescribeProducersRequest
+        {
+            Topics = [new() { Name = "in", KeyedProducerId = id }, new() { Name = "out", KeyedProducerId = id }, new() { Name = "out" }],
+        };
+        access.Take(describe);
+        Assert.Equal([("out", id)], describe.Topics.Select(static topic => (topic.Name, topic.KeyedProducerId)));
+    }
+
+    [Fact]
     public void Lists_and_descriptions_have_only_what_the_client_may_describe()
     {
         var access = Alice(WriteId, Allow(AclResource.Topic, "open", AclOperation.Describe));

@@ -65,12 +65,14 @@ public sealed partial class RequestAccess
         return May(AclOperation.ClusterAction, AclResource.Cluster, Acl.ClusterName) ? ErrorCode.None : Cluster(AclOperation.Alter);
     }
 
-    /// <summary>The producers of a shared topic are those of its owner.</summary>
+    /// <summary>The producers of a shared topic are those of its owner. The search for an idempotency key is part of a write.</summary>
     private ErrorCode Take(DescribeProducersRequest request)
     {
         Take<DescribeProducersRequest.TopicRequest, DescribeProducersResponse>(
             request.Topics,
-            topic => Topic(IsShared(topic.Name) ? AclOperation.Write : AclOperation.Read, topic.Name),
+            topic => Topic(
+                IsShared(topic.Name) || Kernel.Ids.KeyedProducerIds.Has(topic.KeyedProducerId) ? AclOperation.Write : AclOperation.Read,
+                topic.Name),
             (response, topic, error, denied) => response.Topics.Add(new()
             {
                 Name = topic.Name,

@@ -43,10 +43,18 @@ internal static class GrantCommands
     {
         var source = new Argument<string>("OWNER/TOPIC") { Description = "A topic that `fed topic grants` shows as offered" };
         var alias = new Option<string>("--as") { Description = "The name that the tenant's applications use", Required = true };
-        return new Command("attach", "Lets a tenant's applications read a topic that another tenant has offered") { source, Reader, alias }
+        var usesContext = new Option<bool>("--uses-context")
+        {
+            Description = "Confirms that the topic's deserializers use the registry address that ends with /contexts/ALIAS. "
+                + "Needed if schema ids collide",
+        };
+        const string Description = "Lets a tenant's applications read a topic that another tenant has offered";
+        return new Command("attach", Description) { source, Reader, alias, usesContext }
             .Changes(
                 parsed => parsed.GetValue(source)!.Split('/') is [[_, ..] owner, [_, ..] topic]
-                    ? GrantCalls.Attach(parsed.GetValue(Reader)!, new(owner, topic, parsed.GetValue(alias)))
+                    ? GrantCalls.Attach(
+                        parsed.GetValue(Reader)!,
+                        new(owner, topic, parsed.GetValue(alias)) { UsesContext = parsed.GetValue(usesContext) ? true : null })
                     : throw new CliException("write the topic with its owner, as shop/orders", ExitCode.Usage),
                 static grant => grant.Instructions()
                     .Concat((grant.Registries ?? []).Select(static one => $"  in {one.Key}: schema.registry.url={one.Value}")));

@@ -99,6 +99,9 @@ public sealed record RegistryOptions
     /// <summary>Finds a shared topic by its reader and its alias; null if there is none. From any thread; must not throw.</summary>
     internal Func<string, string, SharedTopic?> SharedTopicOf { get; init; } = static (_, _) => null;
 
+    /// <summary>Where a tenant's new ids begin. From any thread; must not throw.</summary>
+    internal Func<string, OwnIds> OwnIdsOf { get; init; } = static _ => default;
+
     /// <summary>What protects a tenant's encryption keys; null if its log has no mirrors.</summary>
     internal Func<string, IKeyGuard?> KeyGuardOf { get; init; } = static _ => null;
 
@@ -280,6 +283,7 @@ public sealed class RegistryNode : IAsyncDisposable
             Clock = options.Clock,
             Home = Home,
             HasOldRegistry = () => options.OldRegistryOf(tenant) is not null,
+            OwnIds = () => options.OwnIdsOf(tenant),
             WriteTimeout = options.WriteTimeout,
             Logger = options.Loggers.CreateLogger("SchemaRegistry.State"),
             Snapshot = options.DataFolder is { } folder ? SnapshotOf(folder, tenant) : null,

@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Text;
 using Avro;
 using Avro.Generic;
@@ -10,7 +11,7 @@ using Xunit;
 
 namespace Tests.World;
 
-/// <summary>Two tenants have different schemas with id 1. Either decodes the other's records without an error, to wrong values.</summary>
+/// <summary>Two tenants have different schemas with id 2. Either decodes the other's records without an error, to wrong values.</summary>
 public sealed class SharedSchemasTests : IAsyncDisposable
 {
     private const string Order = """{"pieces":3}""";
@@ -26,13 +27,15 @@ public sealed class SharedSchemasTests : IAsyncDisposable
         var (owner, reader) = (await _regions.NewTenantAsync(), await _regions.NewTenantAsync());
         var (user, password, url) = (reader.Credential.Username, reader.Credential.Password, _regions.Url("eu"));
         var (own, shared) = (RegistryOf(reader), $"{RegistryOf(reader)}/contexts/input");
+        await ImportFirstIdAsync(owner);
+        await ImportFirstIdAsync(reader);
         await WriteAsync(owner, "orders", "pieces", 3);
         await WriteAsync(reader, "bills", "cents", 990);
         await owner.FedAsync("eu", "topic", "grant", "orders", "--to", reader.Name);
 
-        var attached = await reader.FedAsync("eu", "topic", "attach", $"{owner.Name}/orders", "--as", "input", "-o", "json");
+        var attached = await reader.FedAsync(
+            "eu", "topic", "attach", $"{owner.Name}/orders", "--as", "input", "--uses-context", "-o", "json");
         Assert.Contains(shared, attached, StringComparison.Ordinal);
-        Assert.Contains("different schemas with the same id (1)", attached, StringComparison.Ordinal);
 
         Assert.Equal(990, Read(reader, "bills", own)["cents"]);
         Assert.Equal(3, Read(reader, "input", shared)["pieces"]);
@@ -66,6 +69,17 @@ public sealed class SharedSchemasTests : IAsyncDisposable
 
     private string RegistryOf(TestTenant tenant) => $"{_regions.Url("eu")}/registry/tenants/{tenant.Name}";
 
+    /// <summary>The tenant then counts from 1, like one of an earlier release.</summary>
+    private async Task ImportFirstIdAsync(TestTenant tenant)
+    {
+        using var http = new HttpClient();
+        var user = $"{tenant.Credential.Username}:{tenant.Credential.Password}";
+        http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)));
+        (await http.PutAsJsonAsync($"{RegistryOf(tenant)}/mode/first", new { mode = "IMPORT" })).EnsureSuccessStatusCode();
+        var schema = new { schema = "\"int\"", id = 1, version = 1 };
+        (await http.PostAsJsonAsync($"{RegistryOf(tenant)}/subjects/first/versions", schema)).EnsureSuccessStatusCode();
+    }
+
     private async Task WriteAsync(TestTenant tenant, string topic, string field, int number)
     {
         await tenant.FedAsync("eu", "topic", "create", topic, "--partitions", "1");
@@ -76,6 +90,6 @@ public sealed class SharedSchemasTests : IAsyncDisposable
         using var producer = new ProducerBuilder<Null, GenericRecord>(tenant.Client("eu"))
             .SetValueSerializer(new AvroSerializer<GenericRecord>(registry)).Build();
         await producer.ProduceAsync(topic, new() { Value = record });
-        Assert.Equal(1, (await registry.GetLatestSchemaAsync($"{topic}-value")).Id);
+        Assert.Equal(2, (await registry.GetLatestSchemaAsync($"{topic}-value")).Id);
     }
 }

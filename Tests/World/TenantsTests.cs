@@ -23,7 +23,9 @@ public sealed class TenantsTests
         var acme = await CredentialAsync(federation, "acme");
         using var http = new HttpClient();
         const string schema = """{"schema":"\"string\""}""";
-        Assert.Equal((HttpStatusCode.OK, """{"id":1}"""), await SendAsync(http, acme, HttpMethod.Post, $"{federation.Url("us")}/registry/subjects/s/versions", schema));
+        Assert.Equal(
+            (HttpStatusCode.OK, """{"id":1812525462}"""),
+            await SendAsync(http, acme, HttpMethod.Post, $"{federation.Url("us")}/registry/subjects/s/versions", schema));
         await Wait.UntilAsync(
             async () => await SendAsync(http, acme, HttpMethod.Get, $"{federation.Url("eu")}/registry/subjects") is (HttpStatusCode.OK, """["s"]"""),
             () => $"the schema is not in the other region:\n{federation.Output}");

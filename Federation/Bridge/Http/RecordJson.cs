@@ -32,7 +32,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
     private readonly Dictionary<(string Part, SchemaId Id), (RecordSchema? Schema, string? Error)> _schemas = [];
 
     /// <summary>
-    /// Finds the schemas of some records from a position on. Returns the position behind them: only they can be written until the next call.
+    /// Finds the schemas of some records from a position on. Returns the position behind them. Only these records can be written.
     /// Throws <see cref="ProblemException"/> if the registry cannot be asked now.
     /// </summary>
     public async ValueTask<int> PrepareAsync(List<StoredRecord> records, int first = 0)

@@ -35,13 +35,17 @@ internal static class GrantChanges
         var (tenant, owner, topic) = (visit.Need("tenant"), visit.Need("owner"), visit.Need("topic"));
         visit.Prefill(("alias", $"{owner}-{topic}"));
         var alias = form.Required("alias", $"Name in {tenant}", "ACLs and pattern subscriptions apply to this name.");
+        var usesContext = form.Check(
+            "uses-context", "Its deserializers use the topic's own registry address", "Needed if schema ids collide with the tenant's.");
         var description = $"The applications of {tenant} read it with their usual credentials and groups.";
         return new($"Attach {owner}/{topic}", description, "Attach topic", ListOf(tenant))
         {
-            Command = new FedCommand("topic attach", $"{owner}/{topic}").With("--tenant", tenant).With("--as", alias),
+            Command = new FedCommand("topic attach", $"{owner}/{topic}").With("--tenant", tenant).With("--as", alias)
+                .WithFlag("--uses-context", usesContext),
             Run = async () =>
             {
-                var answer = await visit.Api.SendAsync(GrantCalls.Attach(tenant, new(owner, topic, alias)));
+                var body = new AttachTopicBody(owner, topic, alias) { UsesContext = usesContext ? true : null };
+                var answer = await visit.Api.SendAsync(GrantCalls.Attach(tenant, body));
                 return Outcome.Of(answer, $"Topic {alias} is attached", [.. answer.Value.Instructions(), .. answer.Value.Warnings ?? []])
                     .WithTable("Region|schema.registry.url", answer.Value.Registries ?? [], static one => [one.Key, one.Value])
                     with { Next = ("Open the topic", Address.Topic(tenant, alias)) };

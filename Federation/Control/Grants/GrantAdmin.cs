@@ -44,14 +44,16 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
     }
 
     /// <summary>Returns when the reader's clusters have the topic.</summary>
-    public async Task<GrantOutcome> AttachAsync(string reader, string owner, string topic, string alias, CancellationToken cancel)
+    /// <param name="usesContext">See <see cref="AttachTopicBody.UsesContext"/>.</param>
+    public async Task<GrantOutcome> AttachAsync(
+        string reader, string owner, string topic, string alias, bool usesContext, CancellationToken cancel)
     {
-        await PlanAttachAsync(ledger.Image, reader, owner, topic, alias, cancel).ConfigureAwait(false);
+        await PlanAttachAsync(ledger.Image, reader, owner, topic, alias, usesContext, cancel).ConfigureAwait(false);
         await ExecuteAsync(new FederationCommand.AttachTopic(reader, owner, topic, alias), cancel).ConfigureAwait(false);
         var grant = Find(owner, topic, reader);
         var late = string.Join(", ", await AwaitCopiesAsync(grant, cancel).ConfigureAwait(false));
         var described = DescribeForReader(grant);
-        List<string> warnings = [.. await new SchemaConflicts(options).WarningsAsync(ledger.Image, grant, cancel).ConfigureAwait(false)];
+        List<string> warnings = [];
         if (described.Regions is [])
         {
             warnings.Add($"{owner}/{topic} is in no region that {reader} may use: ask {owner} for a mirror in one of them");
@@ -100,7 +102,7 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
 
     /// <summary>Tries an attachment on an image, and returns the image after it. An alias must not hide a topic of a client.</summary>
     public async Task<FederationImage> PlanAttachAsync(
-        FederationImage image, string reader, string owner, string topic, string alias, CancellationToken cancel)
+        FederationImage image, string reader, string owner, string topic, string alias, bool usesContext, CancellationToken cancel)
     {
         var after = Simulate(image, new FederationCommand.AttachTopic(reader, owner, topic, alias));
         if (ledger.Image.Tenants.Find(reader) is not { } account || ledger.Image.AttachedAs(reader, alias) is not null)
@@ -108,7 +110,13 @@ internal sealed class GrantAdmin(ControlNode control, IControlLedger ledger, Con
             return after;
         }
 
-        await new SchemaConflicts(options).CheckAsync(ledger.Image, reader, alias, cancel).ConfigureAwait(false);
+        var schemas = new SchemaConflicts(options);
+        await schemas.CheckAsync(ledger.Image, reader, alias, cancel).ConfigureAwait(false);
+        if (!usesContext)
+        {
+            await schemas.CheckIdsAsync(image, reader, owner, alias, cancel).ConfigureAwait(false);
+        }
+
         var list = await control.LocalTopics.ListAsync(reader, cancel).ConfigureAwait(false);
         if (Array.Find(list.Local!, own => own.Name == alias) is { } taken)
         {

@@ -44,7 +44,7 @@ internal static class GrantEndpoints
             .ProducesChange<GrantResource>().AddEndpointFilter(control.Access).For(Scope.Tenant, inAnyState: true);
         app.MapPost(Attachments, (Caller caller, string tenant, AttachTopicBody body, CancellationToken cancel) =>
                 body is ({ } owner, { } topic, { } alias)
-                    ? AnswerAsync(caller, "attach", grants.AttachAsync(tenant, owner, topic, alias, cancel))
+                    ? AnswerAsync(caller, "attach", grants.AttachAsync(tenant, owner, topic, alias, body.UsesContext == true, cancel))
                     : throw RefusedException.Invalid("an attachment needs `owner`, `topic` and `alias`"))
             .ProducesChange<GrantResource>().AddEndpointFilter(control.Access).For(Scope.Tenant);
         app.MapDelete(Attachments + "/{alias}", (Caller caller, string tenant, string alias, CancellationToken cancel) =>

@@ -41,7 +41,7 @@ public sealed class KeyedProducer
     /// </summary>
     public int SequenceWith(int partitions) => Sequence + (partitions * SequencesPerPartition);
 
-    /// <summary>The partitions that a stored batch names; 0 if it has the plain <see cref="Sequence"/>, null if it has other records.</summary>
+    /// <summary>The partitions that a stored batch names; 0 for the plain <see cref="Sequence"/>, null for other records.</summary>
     public int? PartitionsIn(int lastSequence) =>
         lastSequence >= Sequence && (lastSequence - Sequence) / SequencesPerPartition is <= MaxPartitions and var count ? count : null;
 

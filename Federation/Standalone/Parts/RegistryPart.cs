@@ -264,6 +264,7 @@ internal sealed class RegistryPart : IRegionPart
         UntilMirrored = (tenant, offset, cancel) => ArrivalsOf(tenant).WaitAsync(offset, cancel),
         HomeOf = HomeOf,
         SharedTopicOf = _shared.Find,
+        OwnIdsOf = _shared.OwnIdsOf,
         OldRegistryOf = tenant => OldRegistries.Of(_context, tenant),
         Clock = _context.Clock,
         Loggers = _context.Federation.Loggers,

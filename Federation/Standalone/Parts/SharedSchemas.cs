@@ -19,6 +19,16 @@ internal sealed class SharedSchemas(RegionContext context)
     public SharedTopic? Find(string reader, string alias) =>
         context.Ledger.Image is var image && image.AttachedAs(reader, alias) is { } grant ? Describe(image, grant) : null;
 
+    /// <summary>The tenant demo counts from 1 until it shares topics, and so do tenants that only the registry has.</summary>
+    public OwnIds OwnIdsOf(string tenant)
+    {
+        var image = context.Ledger.Image;
+        var shares = image.AllGrants().Any(grant => grant.Owner == tenant || grant.Reader == tenant);
+        var account = image.Tenants.Find(tenant);
+        var countsFromOne = account is null || tenant == TenantId.Development.Name;
+        return countsFromOne && !shares ? default : OwnIds.Of(tenant, account?.Incarnation ?? 0, shares);
+    }
+
     /// <summary>Opens the owners' registries. That mirrors their logs, so readers here keep their schemas if the home is lost.</summary>
     public void Open(RegistryNode registry)
     {

@@ -6,7 +6,11 @@ namespace Protocol.Contracts.Control;
 /// <summary>Body of `POST /v1/tenants/{tenant}/attachments`: gives a topic that is offered to the tenant a name there.</summary>
 /// <param name="Topic">The owner's name for the topic.</param>
 /// <param name="Alias">The name that the tenant's applications use.</param>
-public sealed record AttachTopicBody(string? Owner, string? Topic, string? Alias);
+public sealed record AttachTopicBody(string? Owner, string? Topic, string? Alias)
+{
+    /// <summary>Confirms that the topic's deserializers use the registry address of its context. Needed if schema ids collide.</summary>
+    public bool? UsesContext { get; init; }
+}
 
 /// <summary>The right of one tenant, the reader, to read a topic of another one, the owner.</summary>
 /// <param name="State">offered, attached, or revoked.</param>
@@ -29,7 +33,7 @@ public sealed record GrantResource(string Owner, string Topic, string Reader, st
     internal IEnumerable<string> Instructions() => Regions is [] ? [] :
     [
         $"Applications of {Reader} read it as {Alias} in {string.Join(", ", Regions)}.",
-        "Its schema ids are the owner's, so its deserializers need a registry client of their own, with the usual credential.",
+        "Its schemas are the owner's. Give its deserializers a registry client of their own, with the usual credential.",
     ];
 }
 

@@ -14,7 +14,8 @@ internal static class ProducerSettings
         "python" => ["config[\"enable.idempotence\"] = \"true\""],
 
         // Its consumers refuse the settings of producers.
-        "kafka-python" => ["# for KafkaProducer, since version 2.2", "producer_config = dict(config, enable_idempotence=True, acks=\"all\")"],
+        "kafka-python" =>
+            ["# for KafkaProducer, since version 2.2", "producer_config = dict(config, enable_idempotence=True, acks=\"all\")"],
 
         // After it has given up on a batch, it uses the batch's sequence numbers for other records.
         "kafkajs" =>

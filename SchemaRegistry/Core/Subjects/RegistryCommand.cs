@@ -8,6 +8,8 @@ public abstract record RegistryCommand
 
     /// <summary>Whether another registry may assign ids for the tenant's records, also if its log has not been read yet.</summary>
     internal bool HasOldRegistry { get; init; }
+
+    internal OwnIds OwnIds { get; init; }
 }
 
 /// <param name="Force">Nothing is compared.</param>

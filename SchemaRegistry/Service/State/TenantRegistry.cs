@@ -34,6 +34,7 @@ public sealed class TenantRegistry : IAsyncDisposable
     private readonly TimeSpan _writeTimeout;
     private readonly Func<WriteHome> _home;
     private readonly Func<bool> _hasOldRegistry;
+    private readonly Func<OwnIds> _ownIds;
     private readonly SemaphoreSlim _writer = new(1, 1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly AppliedLog _state;
@@ -61,6 +62,7 @@ public sealed class TenantRegistry : IAsyncDisposable
         _writeTimeout = options.WriteTimeout;
         _home = options.Home;
         _hasOldRegistry = options.HasOldRegistry;
+        _ownIds = options.OwnIds;
         _following = Task.Run(FollowAsync);
     }
 
@@ -172,7 +174,8 @@ public sealed class TenantRegistry : IAsyncDisposable
             }
 
             var now = _clock.Now;
-            var decision = Ledger.Decide(command with { LastFailover = _home().LastFailover, HasOldRegistry = _hasOldRegistry() }, now);
+            var decision = Ledger.Decide(
+                command with { LastFailover = _home().LastFailover, HasOldRegistry = _hasOldRegistry(), OwnIds = _ownIds() }, now);
             var writes = _state.WithRepairs(decision.Records);
             if (writes.Count == 0)
             {

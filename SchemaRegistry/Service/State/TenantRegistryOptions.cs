@@ -22,6 +22,9 @@ public sealed record TenantRegistryOptions
     /// <summary>Whether another registry may assign ids for the tenant's records, from any thread. Must not throw.</summary>
     internal Func<bool> HasOldRegistry { get; init; } = static () => false;
 
+    /// <summary>Where the tenant's new ids begin now.</summary>
+    internal Func<OwnIds> OwnIds { get; init; } = static () => default;
+
     /// <summary>kafkastore.timeout.ms: after it a write is answered with 50002. It may still happen.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(10);
 }

@@ -36,8 +36,8 @@ public class KeysApiTests
             POST / {{Kek}} => {"name":"k","kmsType":"local-kms","kmsKeyId":"id","shared":false,"ts":5,"deleted":false}
             POST / {{Kek}} => error 40971
             PUT /k {"kmsProps":{"a":"b"},"doc":"d"} => "kmsProps":{"a":"b"},"doc":"d"
-            PUT /k {"kmsProps":{"token.id":"s.1"}} => error 42271
-            POST / {"name":"l","kmsType":"t","kmsKeyId":"i","kmsProps":{"alicloud.kms.accessKeySecret":"s"}} => error 42271
+            PUT /k {"kmsProps":{"token.id":"s.1"} } => error 42271
+            POST / {"name":"l","kmsType":"t","kmsKeyId":"i","kmsProps":{"alicloud.kms.accessKeySecret":"s"} } => error 42271
             PUT /k {"doc":null} => "kmsProps":{"a":"b"},"shared":false,"ts":5
             POST /k/deks/s {"encryptedKeyMaterial":"AAAA","ts":7} => {"kekName":"k","subject":"s","version":1,"algorithm":"AES256_GCM",
             POST /k/deks/s {"encryptedKeyMaterial":"BBBB"} => error 40971

@@ -70,6 +70,7 @@ public sealed class SharedTopicTests : IAsyncLifetime
     public async Task Conflicts_with_own_schemas_are_named()
     {
         (await _host.GetAsync($"{Reader}/shared-topics/input")).Is("""{"hiddenSubjects":[],"collidingIds":[1]}""");
+        (await _host.GetAsync($"{Reader}/schema-ids")).Is("""{"ids":[1]}""");
         await RegisterAsync("billing", ":.bills:any", "Bill", "int");
         await RegisterAsync("billing", "bills-key", "Bill", "int");
         (await _host.GetAsync($"{Reader}/shared-topics/bills")).Is("""{"hiddenSubjects":[":.bills:any","bills-key"]}""");

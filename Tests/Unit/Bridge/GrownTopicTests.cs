@@ -51,7 +51,8 @@ public sealed class GrownTopicTests(BridgeWorld world)
             string[] bodies = ["""{"value":1}""", $$"""{"key":"a{{key}}"},{"key":"b{{key}}"},{"key":"c{{key}}"}"""];
             foreach (var (index, records) in bodies.Index())
             {
-                var answer = await region.V2Async(topic, "json", $$"""{"records":[{{records}}]}""", ("Idempotency-Key", $"{name}{key}/{index}"));
+                var answer = await region.V2Async(
+                    topic, "json", $$"""{"records":[{{records}}]}""", ("Idempotency-Key", $"{name}{key}/{index}"));
                 answers.Add(answer.Ok()["offsets"]!.ToJsonString());
             }
         }

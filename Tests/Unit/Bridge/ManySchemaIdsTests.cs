@@ -16,7 +16,8 @@ public sealed class ManySchemaIdsTests(BridgeWorld world)
     {
         var topic = await world.TopicAsync();
         var (older, newer) = (await RegisterAsync($"{topic}-value", "\"int\""), await RegisterAsync($"{topic}-value", "\"long\""));
-        var records = Enumerable.Range(0, Records).Select(day => new { key = KeyOf(day), value = SchemaFrame.Wrap(day < 80 ? older : newer, [14]) });
+        var records = Enumerable.Range(0, Records)
+            .Select(day => new { key = KeyOf(day), value = SchemaFrame.Wrap(day < 80 ? older : newer, [14]) });
         (await world.Eu.V2Async(topic, "binary", JsonSerializer.Serialize(new { records }))).Ok();
 
         var read = new List<JsonNode?>();
@@ -28,7 +29,8 @@ public sealed class ManySchemaIdsTests(BridgeWorld world)
         }
 
         var events = HttpReadTests.EventsAsync(world.Eu, $"topics/{topic}/records?format=json&until=end", null);
-        read.AddRange(await events.Where(static one => one.EventType == "message").Select(static one => JsonNode.Parse(one.Data)).ToListAsync());
+        var messages = events.Where(static one => one.EventType == "message");
+        read.AddRange(await messages.Select(static one => JsonNode.Parse(one.Data)).ToListAsync());
         var expected = Enumerable.Range(0, 2 * Records).Select(static index => $"{index % Records} 7");
         Assert.Equal(expected, read.Select(static record => $"{record!["offset"]} {record["value"]}"));
     }

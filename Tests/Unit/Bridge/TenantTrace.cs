@@ -38,6 +38,8 @@ internal sealed partial class TenantTrace(Caller caller, string tenant, string c
             (await caller.PostAsync($"topics/{names}-{topic}/records?partition=0", marker)).Ok();
         }
 
+        // All tenants get the same ids, so one that reaches another's registry finds schemas there.
+        await SharedSchemaIdsTests.ImportFirstIdAsync(caller);
         return new(caller, tenant, await caller.ClusterAsync(), names, marker, chance);
     }
 
@@ -107,7 +109,7 @@ internal sealed partial class TenantTrace(Caller caller, string tenant, string c
                 $"topics/{topic}/records?partition={partition}", value, [("ce-specversion", "1.0"), ("ce-id", "1"), ("ce-source", marker), ("ce-type", "t"), .. headers])),
             2 => TextOfAsync(caller.V2Async(v2, "json", $$"""{"records":[{"value":"{{value}}"},{"value":"{{value}}"}]}""", headers)),
             3 => TextOfAsync(caller.V2Async(v2, "avro", $$$"""{"value_schema":{{{schema}}},"records":[{"value":{}}]}""", headers)),
-            4 => TextOfAsync(caller.V2Async(v2, "avro", $$$"""{"value_schema_id":{{{1 + chance.Next(3)}}},"records":[{"value":{}}]}""", headers)),
+            4 => TextOfAsync(caller.V2Async(v2, "avro", $$$"""{"value_schema_id":{{{2 + chance.Next(3)}}},"records":[{"value":{}}]}""", headers)),
             5 => TextOfAsync(caller.PostAsync(v3, "{" + entry, [Json, .. headers])),
             6 => TextOfAsync(caller.PostAsync($"{v3}:batch", $$"""{"entries":[{"id":"a",{{entry}}]}""", [Json, .. headers])),
             7 => ProduceAsync(request),

@@ -105,7 +105,7 @@ public sealed class WriteQueueTests
 
         Assert.Equal((false, 1), (queue.Settle(batch, refusal, TimeSpan.Zero, Start), batch.RefusedSequences));
         Assert.True(queue.Settle(batch, refusal, TimeSpan.Zero, Start));
-        Assert.Equal(Federation.Bridge.ProblemKind.KeyReused, write.Failure()!.Kind);
+        Assert.Equal(ProblemKind.KeyReused, write.Failure()!.Kind);
     }
 
     /// <summary>A gateway of another release must recognize a repeated request.</summary>

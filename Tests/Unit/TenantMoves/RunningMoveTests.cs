@@ -41,7 +41,7 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
 
         await RoundAsync(1, 0, 0, 1, 0);
         consumer.Commit();
-        Assert.Equal("1", await RegisterAsync(config, "first", "string"));
+        var firstId = await RegisterAsync(config, "first", "string");
         await regions.RefusesAsync("tenant move acme --to-cluster eu", "is already on cluster eu");
         await regions.RefusesAsync("tenant move acme --cancel", "is not moving");
         Assert.Contains("acme eu eu eu-2 planned", await regions.OutputAsync("tenant move acme --to-cluster eu-2 --dry-run"), StringComparison.Ordinal);
@@ -56,7 +56,7 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
 
         Assert.Contains("acme eu eu eu-2 done", await moving, StringComparison.Ordinal);
         await RoundAsync(2, 1, 3, 4, 1);
-        Assert.Equal("2", await RegisterAsync(config, "second", "long"));
+        Assert.Equal(firstId + 1, await RegisterAsync(config, "second", "long"));
         Assert.Equal("86400001", (await admin.DescribeConfigsAsync([resources[0]]))[0].Entries["retention.ms"].Value);
         Assert.Equal("50000", (await admin.DescribeConfigsAsync([resources[1]]))[0].Entries["consumer.session.timeout.ms"].Value);
         await Wait.UntilAsync(async () => await regions.TopicsAsync("eu", "acme") is []);
@@ -128,7 +128,7 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
         }
     }
 
-    private async Task<string> RegisterAsync(ClientConfig config, string subject, string type)
+    private async Task<int> RegisterAsync(ClientConfig config, string subject, string type)
     {
         var answer = "";
         await Wait.UntilAsync(async () =>
@@ -142,6 +142,6 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
             answer = await registered.Content.ReadAsStringAsync();
             return registered.IsSuccessStatusCode;
         });
-        return System.Text.Json.Nodes.JsonNode.Parse(answer)!["id"]!.ToJsonString();
+        return (int)System.Text.Json.Nodes.JsonNode.Parse(answer)!["id"]!;
     }
 }

@@ -131,8 +131,9 @@ internal sealed class GrantPlan(ControlNode control, TenantPlanner planner)
 
             var change = new ApplyChange(reader, Add, $"attachment {alias}", null, source);
             await TryAsync(
-                index, $"attachments/{alias}", new("attach", change, () => _admin.AttachAsync(reader, owner, topic, alias, cancel)),
-                () => _admin.PlanAttachAsync(_image, reader, owner, topic, alias, cancel)).ConfigureAwait(false);
+                index, $"attachments/{alias}",
+                new("attach", change, () => _admin.AttachAsync(reader, owner, topic, alias, usesContext: false, cancel)),
+                () => _admin.PlanAttachAsync(_image, reader, owner, topic, alias, usesContext: false, cancel)).ConfigureAwait(false);
         }
     }
 

@@ -94,7 +94,8 @@ internal sealed class Registration(RegistryImage image, SchemaParser parser, Reg
         }
 
         var lastFailover = origin.LastFailover;
-        var highest = Math.Max(context.HighestId, Importing.OldLogMerge.ReservedIds(image, origin.HasOldRegistry));
+        var reserved = Importing.OldLogMerge.ReservedIds(image, origin.HasOldRegistry);
+        var highest = Math.Max(context.HighestId, origin.OwnIds.FloorIn(image, reserved));
         id = SchemaIds.Next(context with { HighestId = highest }, lastFailover)
             ?? throw new RegistryException(RegistryError.StoreFailed($"Context {name.Context} has no ids left"));
         var decision = Write(name, candidate, id, next);

@@ -24,8 +24,6 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "token-keys-unreadable",
         Severity.Warning,
         "Repair the identity provider or its network, or correct `gateway.oauth.keys`. A private CA needs `gateway.oauth.authority`.");
-    public static readonly FindingKind OlderRegionProblem = new(
-        "older-region-problem", Severity.Warning, "The region runs an older version, which names no remedy: see its log, and the runbooks in the documentation.");
 
     // The old schema registries of imported tenants.
     public static readonly FindingKind EncryptionKeysCollide = new(

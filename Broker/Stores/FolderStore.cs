@@ -14,7 +14,7 @@ namespace Broker.Stores;
 /// lock while they compare and rename, and a version is the hash of the content.
 /// </summary>
 /// <param name="root">It must exist. A missing one may be a volume that is not mounted.</param>
-public sealed class FolderStore(string root, Clock clock) : IObjectStore
+internal sealed class FolderStore(string root, Clock clock) : IObjectStore
 {
     // Has the locks and the unfinished files. Once the store has used it, its absence shows that the folder is gone or another one.
     private const string WorkFolder = ".work";

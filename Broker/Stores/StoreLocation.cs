@@ -23,7 +23,7 @@ public sealed record FolderLocation(string Path) : StoreLocation
 
 /// <summary>A bucket of Amazon S3 or of a compatible server. Only <see cref="Open"/> loads Amazon's SDK.</summary>
 /// <param name="Region">The region for which requests are signed.</param>
-public sealed record BucketLocation(string Bucket, string Region) : StoreLocation
+internal sealed record BucketLocation(string Bucket, string Region) : StoreLocation
 {
     /// <summary>The beginning of all keys. It is empty, or ends with a slash.</summary>
     public string Prefix { get; init; } = "";

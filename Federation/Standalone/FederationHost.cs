@@ -24,7 +24,7 @@ using Protocol.Transport;
 namespace Federation.Standalone;
 
 /// <summary>The federation cannot start. The message is for people.</summary>
-public sealed class FederationStartException(string message, Exception? cause = null) : Exception(message, cause)
+internal sealed class FederationStartException(string message, Exception? cause = null) : Exception(message, cause)
 {
     /// <summary>An option asks for what cannot be, so that trying again is no use.</summary>
     public bool IsWrongOption { get; init; }
@@ -34,7 +34,7 @@ public sealed class FederationStartException(string message, Exception? cause = 
 /// Starts and stops all parts of a federation in this process: the ledger, then the parts of each region. Dispose closes the HTTP front ends first, then
 /// stops everything else in reverse order.
 /// </summary>
-public sealed class FederationHost : IAsyncDisposable
+internal sealed class FederationHost : IAsyncDisposable
 {
     // An election of a control leader is shorter.
     private static readonly TimeSpan AnnouncementLimit = TimeSpan.FromSeconds(10);

@@ -5,7 +5,7 @@ using Federation.Standalone.Telemetry;
 namespace Federation.Standalone;
 
 /// <summary>What one process of a federation runs.</summary>
-public sealed record FederationOptions
+internal sealed record FederationOptions
 {
     /// <summary>The folder of the ledger, the federation's secret and the process's lock file.</summary>
     public required string DataFolder { get; init; }

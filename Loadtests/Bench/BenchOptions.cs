@@ -1,7 +1,7 @@
 namespace Loadtests.Bench;
 
 /// <summary>Which servers are measured, with what load, and for how long.</summary>
-public sealed record BenchOptions
+internal sealed record BenchOptions
 {
     /// <summary>The broker itself. Null: the bench starts two regions of its own on a temporary folder.</summary>
     public string? Direct { get; init; }

@@ -1,7 +1,7 @@
 namespace Loadtests.Costs;
 
 /// <summary>Which rows of the table are measured, and for how long.</summary>
-public sealed record CostsOptions
+internal sealed record CostsOptions
 {
     /// <summary>The names of all rows, in the order of the table.</summary>
     public static readonly IReadOnlyList<string> AllRows = ["produce", "fetch", "tls", "connections", "brokers", "partitions", "up", "registry"];

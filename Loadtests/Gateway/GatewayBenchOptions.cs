@@ -1,7 +1,7 @@
 namespace Loadtests.Gateway;
 
 /// <summary>How long the gateway is measured. The defaults take about four minutes on two processors.</summary>
-public sealed record GatewayBenchOptions
+internal sealed record GatewayBenchOptions
 {
     /// <summary>How often everything is measured, in turn; the table has the medians.</summary>
     public int Rounds { get; init; } = 3;

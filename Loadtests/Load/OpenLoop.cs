@@ -8,7 +8,7 @@ namespace Loadtests.Load;
 /// <param name="Ack">Until the record was acknowledged.</param>
 /// <param name="EndToEnd">Until the record was read.</param>
 /// <param name="SenderLag">Until the record was sent. It had to wait if the generator was late, or if the server had not answered earlier requests.</param>
-public sealed record OpenLoopResult(LatencyRecorder Ack, LatencyRecorder EndToEnd, LatencyRecorder SenderLag, long Sent, long Acknowledged, long Read, long Failed)
+internal sealed record OpenLoopResult(LatencyRecorder Ack, LatencyRecorder EndToEnd, LatencyRecorder SenderLag, long Sent, long Acknowledged, long Read, long Failed)
 {
     /// <summary>Whether a record could not be written, or was lost.</summary>
     public bool HasFailed => Failed > 0 || Read < Acknowledged;
@@ -18,7 +18,7 @@ public sealed record OpenLoopResult(LatencyRecorder Ack, LatencyRecorder EndToEn
 /// Open loop: records fall due at a fixed rate and are written in one place and read in the same or another one (the mirror's region).
 /// The due time travels in the value, so that the reader needs nothing but its own clock, which is the writer's.
 /// </summary>
-public static class OpenLoop
+internal static class OpenLoop
 {
     /// <summary>Below Kafka's default limit of a batch, 1 MiB.</summary>
     private const int MaxBatchBytes = 512 * 1024;

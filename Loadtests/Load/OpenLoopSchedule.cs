@@ -5,7 +5,7 @@ namespace Loadtests.Load;
 /// generator got round to sending: a stall is charged to every record that it delayed (coordinated omission). Pure.
 /// </summary>
 /// <param name="RatePerSecond">Records per second, above 0.</param>
-public readonly record struct OpenLoopSchedule(double RatePerSecond)
+internal readonly record struct OpenLoopSchedule(double RatePerSecond)
 {
     /// <summary>
     /// All records that fall due in one tick are sent as one batch, as with a producer's linger. Otherwise, the records that fall due while a batch is being sent

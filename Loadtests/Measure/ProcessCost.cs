@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Loadtests.Measure;
 
 /// <summary>What a server process spent between two readings.</summary>
-public sealed class ProcessCost(int pid)
+internal sealed class ProcessCost(int pid)
 {
     private TimeSpan _cpu;
 

@@ -10,7 +10,7 @@ using Protocol.Wire.Records;
 namespace Loadtests.Micro;
 
 /// <summary>One batch into one partition's log: validation, the write, and in flush mode batch the wait for the disk.</summary>
-public class Append : ICommitWaiter
+internal class Append : ICommitWaiter
 {
     private readonly SemaphoreSlim _committed = new(0);
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-append-").FullName;

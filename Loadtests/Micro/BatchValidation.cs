@@ -4,7 +4,7 @@ using Protocol.Wire.Records;
 namespace Loadtests.Micro;
 
 /// <summary>What a produced batch costs before it is stored: checksum, records, and for packed ones the codec.</summary>
-public class BatchValidation
+internal class BatchValidation
 {
     private readonly BatchRules _rules = new() { NowMs = 1_700_000_000_000, TimestampAfterMax = TimeSpan.MaxValue };
     private byte[] _batch = [];

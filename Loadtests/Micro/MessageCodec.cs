@@ -5,7 +5,7 @@ using Protocol.Wire.Messages;
 namespace Loadtests.Micro;
 
 /// <summary>The generated reader and writer, on the two messages that a consumer group sends all the time.</summary>
-public class MessageCodec
+internal class MessageCodec
 {
     private const short Version = 12;
     private byte[] _metadata = [];

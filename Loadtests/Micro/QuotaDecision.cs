@@ -8,7 +8,7 @@ using QuotaService.Core.Quotas;
 namespace Loadtests.Micro;
 
 /// <summary>A gateway's decision about a produce request of a tenant whose produced bytes and requests are limited, while the limits are not reached.</summary>
-public class QuotaDecision
+internal class QuotaDecision
 {
     private readonly QuotaRequest _produce = new(ApiKey.Produce, 12, "worker", 1000);
     private IConnectionQuota? _connection;

@@ -6,7 +6,7 @@ using Protocol.Wire.Records;
 namespace Loadtests.Micro;
 
 /// <summary>All that a gateway does to count a produce request with one batch. It does not depend on the size of the batch.</summary>
-public class TrafficCounting
+internal class TrafficCounting
 {
     private const string Topic = "acme.payments";
 

@@ -1,7 +1,7 @@
 namespace Loadtests.Quotas;
 
 /// <summary>How long and with what load quotas are measured. The defaults take about three minutes.</summary>
-public sealed record QuotasBenchOptions
+internal sealed record QuotasBenchOptions
 {
     /// <summary>How often everything is measured, in turn; the table has the medians.</summary>
     public int Rounds { get; init; } = 5;

@@ -1,7 +1,7 @@
 namespace Loadtests.Registry;
 
 /// <summary>How many schemas the registry has, and how long it is measured.</summary>
-public sealed record RegistryBenchOptions
+internal sealed record RegistryBenchOptions
 {
     /// <summary>How many schemas it holds, one table for each.</summary>
     public int[] Schemas { get; init; } = [10, 1_000, 100_000];

@@ -26,4 +26,4 @@ public interface IScenario : IAsyncDisposable
 }
 
 /// <summary>The load test cannot run. The message says why, and what to do.</summary>
-public sealed class LoadException(string message, Exception? inner = null) : Exception(message, inner);
+internal sealed class LoadException(string message, Exception? inner = null) : Exception(message, inner);

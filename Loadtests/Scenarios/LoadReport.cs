@@ -5,7 +5,7 @@ using System.Text;
 namespace Loadtests.Scenarios;
 
 /// <summary>Formats a finished run as text, or as a self-contained HTML file. Pure.</summary>
-public static class LoadReport
+internal static class LoadReport
 {
     private const int Width = 760;
     private const int Height = 120;

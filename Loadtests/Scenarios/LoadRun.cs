@@ -7,7 +7,7 @@ namespace Loadtests.Scenarios;
 /// <summary>
 /// The load generator of `fed load`. Starts iterations of a scenario at a fixed rate, even if earlier ones have not finished (open load model).
 /// </summary>
-public sealed class LoadRun
+internal sealed class LoadRun
 {
     /// <summary>How long to wait for unfinished iterations when the load ends.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

@@ -1,7 +1,7 @@
 namespace Loadtests.Scenarios;
 
 /// <summary>The scenarios by the names that `fed load` takes.</summary>
-public static class ScenarioList
+internal static class ScenarioList
 {
     private static readonly (string Name, string Does, Func<LoadTarget, LoadOptions, IScenario> Make)[] All =
     [

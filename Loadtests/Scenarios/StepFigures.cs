@@ -4,7 +4,7 @@ using Loadtests.Measure;
 namespace Loadtests.Scenarios;
 
 /// <summary>The measurements of one step. Thread-safe.</summary>
-public sealed class StepFigures(string step)
+internal sealed class StepFigures(string step)
 {
     private readonly LatencyRecorder _latency = new();
     private readonly ConcurrentDictionary<string, int> _errors = new();

@@ -1,7 +1,7 @@
 namespace Loadtests.Tenants;
 
 /// <summary>How many tenants are measured, and for how long. The defaults take about three minutes on two processors.</summary>
-public sealed record TenantsBenchOptions
+internal sealed record TenantsBenchOptions
 {
     /// <summary>The number of tenants on one side, and of clients on both sides.</summary>
     public int Tenants { get; init; } = 1_000;

@@ -11,7 +11,7 @@ namespace Protocol.Generator;
 /// It reads attributes and initializers only; what it hands on is text, so an unchanged message costs nothing.
 /// </summary>
 [Generator(LanguageNames.CSharp)]
-public sealed class MessageGenerator : IIncrementalGenerator
+internal sealed class MessageGenerator : IIncrementalGenerator
 {
     private const string MessageAttribute = "Protocol.Wire.Codec.KafkaMessageAttribute";
 

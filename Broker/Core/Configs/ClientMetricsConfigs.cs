@@ -6,7 +6,7 @@ using Protocol.Wire;
 namespace Broker.Core.Configs;
 
 /// <summary>The settings of client metrics subscriptions (KIP-714), as in Apache Kafka 4.3. They are kept and shown; no client is asked for metrics yet.</summary>
-public static class ClientMetricsConfigs
+internal static class ClientMetricsConfigs
 {
     private const int MinIntervalMs = 100;
     private const int MaxIntervalMs = 3_600_000;

@@ -7,7 +7,7 @@ namespace Broker.Core.Configs;
 /// Reads a topic's settings from another cluster, whose Kafka version may have other settings or allow other values. A mirror gets the settings that this
 /// broker supports: an unsupported setting must not stop mirroring.
 /// </summary>
-public static class ForeignTopicConfigs
+internal static class ForeignTopicConfigs
 {
     // Kafka 3.x has one bound for both directions. Kafka 4.0 replaced it with the two settings below.
     private const string OldTimestampBound = "message.timestamp.difference.max.ms";

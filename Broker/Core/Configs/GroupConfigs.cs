@@ -5,7 +5,7 @@ using Protocol.Wire.Records;
 namespace Broker.Core.Configs;
 
 /// <summary>The settings of groups (KIP-848, 932, 1071), as in Apache Kafka 4.3, and those of dead letters (KIP-1191). Their bounds are settings of the broker.</summary>
-public static class GroupConfigs
+internal static class GroupConfigs
 {
     private static readonly FrozenDictionary<string, ConfigDefinition> ByName = Define().ToFrozenDictionary(d => d.Name, StringComparer.Ordinal);
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Broker.Core.Configs;
 
 /// <summary>Reads a value of share.auto.offset.reset such as by_duration:PT12H.</summary>
-public static class OffsetResetDuration
+internal static class OffsetResetDuration
 {
     private const string Prefix = "by_duration:P";
     private const string Units = "DTHMS";

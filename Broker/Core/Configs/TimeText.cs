@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Broker.Core.Configs;
 
 /// <summary>Reads times with a unit: 500ms, 5s, or 0.</summary>
-public static class TimeText
+internal static class TimeText
 {
     /// <summary>Nine digits are 31 years in seconds, and cannot overflow.</summary>
     private const int MaxDigits = 9;

@@ -11,7 +11,7 @@ namespace Broker.Core.Groups;
 /// Group records as bytes, in Kafka's own formats: any Kafka tool decodes them. A key begins with the record's type, a value with its
 /// version, both int16. Stateless.
 /// </summary>
-public static class GroupRecordCodec
+internal static class GroupRecordCodec
 {
     private const short LegacyOffsetCommitType = 0;
     private const short OffsetCommitType = 1;

@@ -4,7 +4,7 @@ using Protocol.Wire.Messages;
 namespace Broker.Core.Groups;
 
 /// <summary>Reads the topics from a consumer group member's subscription (ConsumerProtocolSubscription). Stateless.</summary>
-public static class SubscribedTopics
+internal static class SubscribedTopics
 {
     /// <summary>The protocol type whose subscriptions are read.</summary>
     public const string ConsumerProtocolType = "consumer";

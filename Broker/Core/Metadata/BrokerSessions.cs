@@ -10,7 +10,7 @@ namespace Broker.Core.Metadata;
 /// <param name="graceAfterDisconnect">
 /// How long a broker may take to reconnect after its connection broke. This detects a killed process much sooner than the session timeout.
 /// </param>
-public sealed class BrokerSessions(TimeSpan timeout, TimeSpan graceAfterDisconnect)
+internal sealed class BrokerSessions(TimeSpan timeout, TimeSpan graceAfterDisconnect)
 {
     private readonly Dictionary<int, Session> _sessions = [];
     private Instant? _lastCheck;

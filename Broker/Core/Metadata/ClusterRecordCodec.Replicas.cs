@@ -5,7 +5,7 @@ using Kernel;
 namespace Broker.Core.Metadata;
 
 /// <summary>The records of clusters with several brokers: registrations, and partitions with their replicas.</summary>
-public static partial class ClusterRecordCodec
+internal static partial class ClusterRecordCodec
 {
     private const byte IsFenced = 1;
     private const byte IsShuttingDown = 2;

@@ -8,7 +8,7 @@ namespace Broker.Core.Metadata;
 /// Records as bytes: a type byte, then the fields. A number is LEB128 or eight bytes little-endian; a text is its length, then UTF-8. A
 /// type's fields never change; new needs get new types, so a log of any age can be read.
 /// </summary>
-public static partial class ClusterRecordCodec
+internal static partial class ClusterRecordCodec
 {
     private const byte ClusterFormed = 1;
     private const byte BrokerStarted = 2;

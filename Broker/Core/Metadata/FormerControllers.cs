@@ -8,7 +8,7 @@ namespace Broker.Core.Metadata;
 /// been in office for a whole session: by then it has fenced every broker that sends no heartbeats. Every broker has this object, and calls it at intervals.
 /// </summary>
 /// <param name="sessionTimeout">broker.session.timeout.ms.</param>
-public sealed class FormerControllers(TimeSpan sessionTimeout)
+internal sealed class FormerControllers(TimeSpan sessionTimeout)
 {
     private readonly HashSet<int> _nodes = [];
     private int _present = -1;

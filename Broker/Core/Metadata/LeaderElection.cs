@@ -17,7 +17,7 @@ public enum ElectionKind
 /// <param name="IsActive">Whether a broker may lead: registered, not fenced, not shutting down.</param>
 /// <param name="MinInSync">The topic's min.insync.replicas.</param>
 /// <param name="AllowsUnclean">The topic's unclean.leader.election.enable.</param>
-public readonly record struct ElectionRules(Func<int, bool> IsActive, int MinInSync, bool AllowsUnclean);
+internal readonly record struct ElectionRules(Func<int, bool> IsActive, int MinInSync, bool AllowsUnclean);
 
 /// <summary>
 /// Decides a partition's next state after its ISR, its replicas or its brokers changed: completes a reassignment, keeps the eligible leader replicas (KIP-966),
@@ -25,7 +25,7 @@ public readonly record struct ElectionRules(Func<int, bool> IsActive, int MinInS
 /// was elected; with min.insync.replicas in the ISR, no other replica is eligible; without an unclean election, every leader has all committed records; epochs
 /// never decrease.
 /// </summary>
-public static class LeaderElection
+internal static class LeaderElection
 {
     /// <summary>The partition's next state; <paramref name="before"/> itself if nothing changes.</summary>
     /// <param name="wanted">The state before, with the requested ISR, replicas or reassignment.</param>

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Broker.Core.Metadata;
 
 /// <summary>A <see cref="NodeList"/> as an array of numbers.</summary>
-public sealed class NodeListJson : JsonConverter<NodeList>
+internal sealed class NodeListJson : JsonConverter<NodeList>
 {
     public override NodeList Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {

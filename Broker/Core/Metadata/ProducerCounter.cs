@@ -4,7 +4,7 @@ namespace Broker.Core.Metadata;
 /// The counter from which a cluster takes producer ids. It never lags behind the clock, at one id per millisecond. So a cluster that returns with an empty or old disk
 /// does not repeat ids, although it does not remember them. Other regions do: they would take a new producer's first batches for retries, and drop them.
 /// </summary>
-public static class ProducerCounter
+internal static class ProducerCounter
 {
     /// <summary>2020-01-01 UTC, in milliseconds since the Unix epoch.</summary>
     private const long StartMs = 1_577_836_800_000;

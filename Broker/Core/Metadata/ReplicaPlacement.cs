@@ -7,7 +7,7 @@ namespace Broker.Core.Metadata;
 /// Chooses the brokers for new partitions. It spreads a partition's replicas over as many racks as possible, and a topic's leaders and replicas evenly over the
 /// brokers. Among equal brokers it takes those with the fewest leaders or replicas in the whole cluster. It uses fenced brokers last, and never as leaders.
 /// </summary>
-public sealed class ReplicaPlacement
+internal sealed class ReplicaPlacement
 {
     private readonly Candidate[] _brokers;
     private readonly Prng _chance;

@@ -22,7 +22,7 @@ public enum AgreementKind
 /// </summary>
 /// <param name="VerifiedEnd">The store has the log's records up to this offset.</param>
 /// <param name="ForkOffset">The first offset at which the leader epochs differ or the log ends; at least <paramref name="VerifiedEnd"/>.</param>
-public readonly record struct Agreement(AgreementKind Kind, long VerifiedEnd, long ForkOffset)
+internal readonly record struct Agreement(AgreementKind Kind, long VerifiedEnd, long ForkOffset)
 {
     /// <summary>Compares them. Usually reads one batch header.</summary>
     public static Agreement Of(RemoteManifest manifest, ReplicaView log)

@@ -3,7 +3,7 @@ using Kernel.Machines;
 namespace Broker.Core.Tiering;
 
 /// <summary>What a leader does about a manifest that says something else than its log.</summary>
-public static class ManifestRules
+internal static class ManifestRules
 {
     /// <summary>How long the objects of an <see cref="AbandonedSegment"/> stay.</summary>
     public static readonly TimeSpan AbandonedFor = TimeSpan.FromDays(7);

@@ -3,7 +3,7 @@ using Broker.Core.Append;
 namespace Broker.Core.Tiering;
 
 /// <summary>The two retentions of a tiered log: how long records stay on the disk, and how long they stay at all.</summary>
-public static class TierRetention
+internal static class TierRetention
 {
     /// <summary>How many of the oldest local segments local.retention.ms and local.retention.bytes let go, whether they are uploaded or not.</summary>
     public static int ExpiredLocally(ReplicaView log)

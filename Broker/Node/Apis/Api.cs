@@ -9,7 +9,7 @@ namespace Broker.Node.Apis;
 /// What all APIs do with a request: decode the body, handle the request, encode the response, and release the frame. <see cref="ApiTable"/>
 /// lists the APIs; none is found by reflection.
 /// </summary>
-public abstract class Api<TRequest, TResponse> : IApi
+internal abstract class Api<TRequest, TResponse> : IApi
     where TRequest : class, IWireMessage<TRequest>, new()
     where TResponse : class, IWireMessage<TResponse>, new()
 {

@@ -12,7 +12,7 @@ namespace Broker.Node.Apis;
 /// The node's side of one connection: reads request headers and hands requests to their APIs. As in Kafka, a request that is invalid or not
 /// supported closes the connection, with one log line.
 /// </summary>
-public sealed partial class ApiDispatcher(ApiTable apis, ConnectionState connection, NodeMetrics? metrics = null, ILogger? logger = null) : IConnectionHandler
+internal sealed partial class ApiDispatcher(ApiTable apis, ConnectionState connection, NodeMetrics? metrics = null, ILogger? logger = null) : IConnectionHandler
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 

@@ -5,7 +5,7 @@ using Kernel;
 namespace Broker.Node.Apis;
 
 /// <summary>The APIs that a node serves. They are listed here, and not found by reflection, so that none is served by accident.</summary>
-public static class ApiList
+internal static class ApiList
 {
     /// <summary>One instance of each API. ApiVersions returns this list to clients.</summary>
     public static IReadOnlyList<IApi> Create(BrokerNode node) => Create(node, new ClusterBrokers(node.Metadata, node.Options));

@@ -12,7 +12,7 @@ namespace Broker.Node.Apis;
 /// mirrors, whose records are deleted at their home. If the request has a partition twice, the later entry counts. The new log starts are
 /// on disk before the response is sent, and the followers in the ISR have deleted the records too.
 /// </summary>
-public sealed class DeleteRecordsApi(PartitionTable partitions) : Api<DeleteRecordsRequest, DeleteRecordsResponse>
+internal sealed class DeleteRecordsApi(PartitionTable partitions) : Api<DeleteRecordsRequest, DeleteRecordsResponse>
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 

@@ -16,7 +16,7 @@ namespace Broker.Node.Apis;
 /// stable offset.
 /// </summary>
 /// <param name="remoteLimit">Returns how long a request may search the object store; null: 30 s.</param>
-public sealed class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? remoteLimit = null)
+internal sealed class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? remoteLimit = null)
     : Api<ListOffsetsRequest, ListOffsetsResponse>
 {
     /// <summary>The timestamp that asks for the latest offset.</summary>

@@ -11,7 +11,7 @@ namespace Broker.Node.Apis;
 /// returns, and the response is sent when all of them are committed, as with acks=all. See <see cref="MirrorAppendRequest"/>.
 /// </summary>
 /// <param name="secret">Returns the federation's secret, which the sender has to know too. If this is null or the secret is empty, every request is accepted.</param>
-public sealed class MirrorAppendApi(PartitionTable partitions, Func<ReadOnlyMemory<byte>>? secret = null) : Api<MirrorAppendRequest, MirrorAppendResponse>
+internal sealed class MirrorAppendApi(PartitionTable partitions, Func<ReadOnlyMemory<byte>>? secret = null) : Api<MirrorAppendRequest, MirrorAppendResponse>
 {
     // Below the timeout of control, so that it gets the reason.
     private static readonly TimeSpan ForkTimeout = TimeSpan.FromSeconds(8);

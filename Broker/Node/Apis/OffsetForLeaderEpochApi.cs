@@ -10,7 +10,7 @@ namespace Broker.Node.Apis;
 /// OffsetForLeaderEpoch (key 23): returns where a leader epoch ends. A consumer uses this to find out whether records that it has read were
 /// truncated (KIP-320).
 /// </summary>
-public sealed class OffsetForLeaderEpochApi(PartitionTable partitions) : Api<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>
+internal sealed class OffsetForLeaderEpochApi(PartitionTable partitions) : Api<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>
 {
     private const int NoEpoch = -1;
 

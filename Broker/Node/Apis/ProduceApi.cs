@@ -10,7 +10,7 @@ namespace Broker.Node.Apis;
 /// Produce (key 0). Versions 0 to 2 are advertised, because librdkafka before 2.12 otherwise thinks that no codec is supported, and close
 /// the connection, as in Apache Kafka 4. The work is done by <see cref="ProduceOperation"/>.
 /// </summary>
-public sealed class ProduceApi : IApi
+internal sealed class ProduceApi : IApi
 {
     private const short MinServedVersion = 3;
     private readonly RequestPool<ProduceOperation> _operations;

@@ -11,7 +11,7 @@ namespace Broker.Node.Fetching;
 /// The node's incremental fetch sessions, in tables that each have their own lock. Followers and links have their own tables, so consumers
 /// cannot take their sessions. Thread-safe. Callers may hold a session's lock; these methods take none.
 /// </summary>
-public sealed class FetchSessions
+internal sealed class FetchSessions
 {
     /// <summary>One session must fit into a shard even if it has all partitions of a large cluster.</summary>
     private const int MinShardPartitions = Limits.MaxFetchSessionPartitions / 5;

@@ -4,7 +4,7 @@ using Protocol.Wire;
 namespace Broker.Node.Producing;
 
 /// <summary>Lets a partition's leader ask a transaction's coordinator, before it appends the transaction's first batch (KIP-890).</summary>
-public interface ITransactionVerifier
+internal interface ITransactionVerifier
 {
     /// <summary>
     /// Returns the coordinator's error code for each partition, in order: none if the partition belongs to the producer's ongoing transaction. Ends within a time limit,

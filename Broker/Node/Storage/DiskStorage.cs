@@ -3,7 +3,7 @@ using Hosting.Durability;
 namespace Broker.Node.Storage;
 
 /// <summary>The real disk. Holds nothing; one instance serves the process.</summary>
-public sealed class DiskStorage(StorageMetrics metrics) : IStorage
+internal sealed class DiskStorage(StorageMetrics metrics) : IStorage
 {
     public void CreateDirectory(string path) => Directory.CreateDirectory(path);
 

@@ -8,7 +8,7 @@ namespace Broker.Node.Waiting;
 /// transport awaits. It counts the callers that may still call it, such as a timer or a commit. It is reused only when there are none left,
 /// so a late call never reaches another request.
 /// </summary>
-public abstract class AnswerSource : WheelTimer, IThreadPoolWorkItem, IValueTaskSource<Answer>
+internal abstract class AnswerSource : WheelTimer, IThreadPoolWorkItem, IValueTaskSource<Answer>
 {
     private ManualResetValueTaskSourceCore<Answer> _core;
     private TimingWheel? _wheel;

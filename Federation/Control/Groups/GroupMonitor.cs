@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Federation.Control.Groups;
 
 /// <summary>Samples all groups of a cluster in the background, for metrics and findings. Only the region's active control node runs it. Thread-safe.</summary>
-public sealed class GroupMonitor : IAsyncDisposable
+internal sealed class GroupMonitor : IAsyncDisposable
 {
     /// <summary>The pause after a sample is longer by this many times its duration, so that large clusters are sampled less often.</summary>
     private const int PausesPerSample = 10;

@@ -22,7 +22,7 @@ public interface ILeasedBrokers
 
 /// <inheritdoc cref="ILeasedBrokers"/>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-public sealed class LeasedBrokers(ClusterAddress cluster, Clock clock, ReadOnlyMemory<byte> secret) : ILeasedBrokers
+internal sealed class LeasedBrokers(ClusterAddress cluster, Clock clock, ReadOnlyMemory<byte> secret) : ILeasedBrokers
 {
     // Brokers answer from memory. If one broker does not answer, the other brokers must still get their lease in time.
     private static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(800);

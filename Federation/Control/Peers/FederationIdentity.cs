@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 namespace Federation.Control.Peers;
 
 /// <summary>Derives a federation's id from its secret, without revealing the secret.</summary>
-public static class FederationIdentity
+internal static class FederationIdentity
 {
     private const int Bytes = 16;
 

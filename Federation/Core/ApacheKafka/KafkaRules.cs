@@ -13,7 +13,7 @@ namespace Federation.Core.ApacheKafka;
 public sealed record KafkaReplica(RegionId Region, Guid TopicId, bool IsFilling);
 
 /// <summary>The control ledger's rules for replicas on Apache Kafka. A part of <see cref="MoveRules"/>. Pure.</summary>
-public static class KafkaRules
+internal static class KafkaRules
 {
     /// <summary>The topic with another replica on Kafka in a region, or without one.</summary>
     public static FederatedTopic WithKafkaReplica(this FederatedTopic topic, RegionId region, KafkaReplica? replica) => topic with

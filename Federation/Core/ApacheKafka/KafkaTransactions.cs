@@ -9,7 +9,7 @@ namespace Federation.Core.ApacheKafka;
 /// The procedure that ends the transactions in topics on Apache Kafka which get no more writes. A coordinator writes a marker to each partition that was added to a transaction,
 /// also to one without its records. In a mirror, that marker would shift all later offsets. Pure.
 /// </summary>
-public static class KafkaTransactions
+internal static class KafkaTransactions
 {
     // After a failover, producers get a second to commit. Then they are fenced.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);

@@ -1,7 +1,7 @@
 namespace Federation.Core.Connections;
 
 /// <summary>Client libraries that have the same settings, for advice in their own terms.</summary>
-public sealed class ClientLibrary
+internal sealed class ClientLibrary
 {
     private static readonly ClientLibrary Java = new(
         "`enable.idempotence=true` and `acks=all`. Version 3.0 and later have both by default, unless acks, retries or max.in.flight.requests.per.connection is changed");

@@ -5,7 +5,7 @@ using static Federation.Core.Health.Phrases;
 namespace Federation.Core.Health;
 
 /// <summary>Judges how a group reads: whether it has enough partitions, works off its lag, and is faster than retention.</summary>
-public static class ConsumerChecks
+internal static class ConsumerChecks
 {
     /// <summary>A shorter lag is no finding, whatever the group's limit: a restart of its members can take so long.</summary>
     private const double MinLagSeconds = 60;

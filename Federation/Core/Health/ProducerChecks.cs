@@ -7,7 +7,7 @@ using static Federation.Core.Health.Phrases;
 namespace Federation.Core.Health;
 
 /// <summary>Judges how applications write: their settings, and how they spread their records.</summary>
-public static class ProducerChecks
+internal static class ProducerChecks
 {
     /// <summary>A smaller sample says nothing about keys.</summary>
     private const int MinSampledRecords = 10;

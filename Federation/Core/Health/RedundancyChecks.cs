@@ -8,7 +8,7 @@ using static Federation.Core.Health.Phrases;
 namespace Federation.Core.Health;
 
 /// <summary>Finds the topics that would not survive the loss of a broker, or of their region.</summary>
-public static class RedundancyChecks
+internal static class RedundancyChecks
 {
     private const int UsualReplicas = 3;
 

@@ -7,7 +7,7 @@ namespace Federation.Core.Homes;
 /// contents are, including the timestamps.
 /// </summary>
 /// <param name="Crc">0 for a batch of an idempotent producer: a cluster may have compressed it again.</param>
-public readonly record struct BatchIdentity(long ProducerId, short ProducerEpoch, int BaseSequence, int LastOffsetDelta, uint Crc)
+internal readonly record struct BatchIdentity(long ProducerId, short ProducerEpoch, int BaseSequence, int LastOffsetDelta, uint Crc)
 {
     public static BatchIdentity Of(RecordBatchHeader header) => header.HasProducerId
         ? new(header.ProducerId, header.ProducerEpoch, header.BaseSequence, header.LastOffsetDelta, 0)

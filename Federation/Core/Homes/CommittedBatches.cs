@@ -7,7 +7,7 @@ namespace Federation.Core.Homes;
 /// aborted and open transactions, do not count. Pure.
 /// </summary>
 /// <param name="found">Called for each batch that counts, with its base offset. For a batch of a transaction, that is when its marker is added.</param>
-public sealed class CommittedBatches(Action<long, BatchIdentity> found)
+internal sealed class CommittedBatches(Action<long, BatchIdentity> found)
 {
     private readonly Dictionary<long, List<(long Offset, BatchIdentity Identity)>> _open = [];
 

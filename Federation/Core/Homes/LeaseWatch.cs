@@ -17,7 +17,7 @@ public readonly record struct EndedLease(RegionId Region, long Lease, TimeSpan S
 /// Finds regions whose lease has ended. The leader of the control quorum uses it. A lease that another leader saw may be younger than this node knows, so a new
 /// leader waits a whole lease time, in which regions that still run renew their leases. Pure; not thread-safe.
 /// </summary>
-public sealed class LeaseWatch
+internal sealed class LeaseWatch
 {
     private readonly Dictionary<(RegionId Region, string Cluster), (long Lease, Instant Since)> _seen = [];
     private int? _epoch;

@@ -7,7 +7,7 @@ namespace Federation.Core.Homes;
 /// Rules about records that idempotent producers leave out at a new home after a failover. They are evidence of what the lost home had. A part of
 /// <see cref="FederationLedger"/>. Pure.
 /// </summary>
-public static class SkippedRules
+internal static class SkippedRules
 {
     /// <summary>
     /// The topics whose home in this region should be asked which records producers have left out. Once the lost home has returned, it knows exactly which ones are missing.

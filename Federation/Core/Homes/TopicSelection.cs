@@ -4,7 +4,7 @@ namespace Federation.Core.Homes;
 
 /// <summary>The topics that meet a condition, for a reader of one image after the other. Only the topics that have changed are tested again. Pure; not thread-safe.</summary>
 /// <param name="isWanted">It must depend on the topic alone.</param>
-public sealed class TopicSelection(Func<FederatedTopic, bool> isWanted)
+internal sealed class TopicSelection(Func<FederatedTopic, bool> isWanted)
 {
     private FederationImage _seen = FederationImage.Empty;
     private ImmutableSortedDictionary<string, FederatedTopic> _topics = FederationImage.Empty.Topics;

@@ -6,7 +6,7 @@ namespace Federation.Core.Links;
 /// Divides a topic's partitions among processes, by rendezvous hashing with a bound on each process's load. So a topic is spread evenly, and few partitions change
 /// their owner when a process comes or goes. All releases must give the same answers. Pure.
 /// </summary>
-public static class PartitionOwners
+internal static class PartitionOwners
 {
     /// <summary>The owner of each partition. No process gets more than the number of partitions divided by that of the processes, rounded up.</summary>
     /// <param name="processes">At least one; their order does not matter.</param>

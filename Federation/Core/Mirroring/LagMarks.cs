@@ -4,7 +4,7 @@ namespace Federation.Core.Mirroring;
 /// Remembers when the source's committed end was first seen where, to say how old the oldest record is that a copy has not. Time is the
 /// source's clock. Bounded: where marks get too many, neighbours are merged so that the answer errs towards older.
 /// </summary>
-public sealed class LagMarks
+internal sealed class LagMarks
 {
     private const int MaxMarks = 64;
 

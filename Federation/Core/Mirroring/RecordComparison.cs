@@ -7,7 +7,7 @@ using Protocol.Wire.Records;
 namespace Federation.Core.Mirroring;
 
 /// <summary>Compares two logs whose batches may differ, because Apache Kafka has had the records of one of them. Pure.</summary>
-public static class RecordComparison
+internal static class RecordComparison
 {
     /// <summary>
     /// <see cref="LogProbe.HasRecordOf"/> for batches that the caller has. Throws <see cref="InvalidDataException"/> for a damaged batch.

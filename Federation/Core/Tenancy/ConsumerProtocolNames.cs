@@ -3,7 +3,7 @@ using Protocol.Wire;
 namespace Federation.Core.Tenancy;
 
 /// <summary>Rewrites the topic names inside the consumer protocol's bytes, see <see cref="ConsumerProtocolBytes"/>.</summary>
-public static class ConsumerProtocolNames
+internal static class ConsumerProtocolNames
 {
     /// <summary>A member's subscription with every topic name replaced.</summary>
     public static ReadOnlyMemory<byte> RewriteSubscription(ReadOnlyMemory<byte> bytes, Func<string, string> rename) =>

@@ -11,7 +11,7 @@ namespace Federation.Core.Tenancy;
 /// <param name="names">The tenant's names.</param>
 /// <param name="said">Whether the tenant's request held this word (a setting's name or value); null: nothing of the kind.</param>
 /// <param name="unknown">The brokers that the request named and that there are not; null: nothing of the kind.</param>
-public sealed class ErrorTexts(TenantNames names, Func<string, bool>? said = null, UnknownBrokers? unknown = null)
+internal sealed class ErrorTexts(TenantNames names, Func<string, bool>? said = null, UnknownBrokers? unknown = null)
 {
     private const string Hidden = "…";
 

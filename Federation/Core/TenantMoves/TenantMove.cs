@@ -155,7 +155,7 @@ public sealed record MoveNotes(IReadOnlyList<MovedTopic> Topics, IReadOnlyList<s
 public sealed record MovedGroup(string Name, long OffsetSum);
 
 /// <summary>Limits of what the ledger stores about a move.</summary>
-public static class TenantMoveLimits
+internal static class TenantMoveLimits
 {
     /// <summary>Maximum number of topics of a tenant that moves.</summary>
     public const int MaxTopics = 50_000;

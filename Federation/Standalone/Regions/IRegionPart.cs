@@ -6,7 +6,7 @@ namespace Federation.Standalone.Regions;
 /// A part of a region that runs in this process, such as a broker, a gateway or the mirror link. A region starts its parts one after the other, and disposes
 /// them in reverse order. All members except Dispose are thread-safe.
 /// </summary>
-public interface IRegionPart : IAsyncDisposable
+internal interface IRegionPart : IAsyncDisposable
 {
     /// <summary>Whether the part can serve requests.</summary>
     bool IsReady => NotReadyReason is null;

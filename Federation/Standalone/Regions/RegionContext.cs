@@ -20,7 +20,7 @@ using SchemaRegistry.Service.Tenants;
 namespace Federation.Standalone.Regions;
 
 /// <summary>What the regions of a process share. All members are thread-safe.</summary>
-public sealed record FederationContext
+internal sealed record FederationContext
 {
     /// <summary>The federation's ledger, stored by this process or replicated from a control node.</summary>
     public required IControlLedger Ledger { get; init => (field, Fence) = (value, Fence ?? new(value)); }
@@ -107,7 +107,7 @@ public sealed record FederationContext
 
 /// <summary>What the parts of a region need to start.</summary>
 /// <param name="Slot">The region's number in the ledger. It is the high bits of the region's producer ids.</param>
-public sealed record RegionContext(RegionOptions Options, int Slot, FederationContext Federation)
+internal sealed record RegionContext(RegionOptions Options, int Slot, FederationContext Federation)
 {
     public RegionId Region => Options.Region;
 

@@ -18,7 +18,7 @@ namespace Federation.Standalone.Regions;
 /// The parts of one region that run in this process. To give a region another part, write an <see cref="IRegionPart"/>, describe it in
 /// <see cref="RegionOptions"/>, and start it in one of the start methods, which run in this order. Dispose stops the parts in reverse order.
 /// </summary>
-public sealed class RegionHost : IRegionLink, IAsyncDisposable
+internal sealed class RegionHost : IRegionLink, IAsyncDisposable
 {
     private readonly RegionContext _context;
     private readonly List<IRegionPart> _parts = [];

@@ -17,7 +17,7 @@ using Protocol.Transport;
 namespace Federation.Standalone.Regions;
 
 /// <summary>Encryption and authentication of a listener.</summary>
-public enum ListenerSecurity
+internal enum ListenerSecurity
 {
     /// <summary>Neither encrypted nor authenticated.</summary>
     Open,
@@ -38,7 +38,7 @@ public enum ListenerSecurity
 /// <summary>The certificates of a listener with TLS. Changed files are used without a restart.</summary>
 /// <param name="Files">The certificate for clients that send no server name (SNI), or one that no certificate has.</param>
 /// <param name="Ca">The CA certificates for clients, as PEM; null if clients trust the certificates by default.</param>
-public sealed record ListenerCertificate(TlsCertificateFiles Files, string? Ca)
+internal sealed record ListenerCertificate(TlsCertificateFiles Files, string? Ca)
 {
     /// <summary>Further certificates, for clients that send one of their names.</summary>
     public IReadOnlyList<TlsCertificateFiles> Others { get; init; } = [];
@@ -50,7 +50,7 @@ public sealed record ListenerCertificate(TlsCertificateFiles Files, string? Ca)
 /// <summary>A listener of a role. Clients that connect to it get its advertised address, never that of another listener.</summary>
 /// <param name="Name">Unique within the role.</param>
 /// <param name="Advertised">The address for clients: a host name, an IPv4 or an IPv6 address.</param>
-public sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint Advertised, ListenerSecurity Security = ListenerSecurity.Open)
+internal sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint Advertised, ListenerSecurity Security = ListenerSecurity.Open)
 {
     /// <summary>The certificates; null without TLS, and for listeners that only admit other control nodes and links: these use the machine's.</summary>
     public ListenerCertificate? Certificate { get; init; }
@@ -110,14 +110,14 @@ public sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint A
 
 /// <summary>A cluster of a region besides its default cluster.</summary>
 /// <param name="Bootstrap">Some of its brokers.</param>
-public sealed record FurtherCluster(string Name, IReadOnlyList<DnsEndPoint> Bootstrap)
+internal sealed record FurtherCluster(string Name, IReadOnlyList<DnsEndPoint> Bootstrap)
 {
     /// <summary>The folder for a further cluster's data. No region can have the name of the folder above it.</summary>
     public static string FolderIn(string data, string name) => Path.Combine(data, "further_clusters", name);
 }
 
 /// <summary>A node of one of the region's clusters: a broker, a controller, or both.</summary>
-public sealed record BrokerRole
+internal sealed record BrokerRole
 {
     /// <summary>Unique within the cluster.</summary>
     public int NodeId { get; init; } = 1;
@@ -155,7 +155,7 @@ public sealed record BrokerRole
 }
 
 /// <summary>The store of a cluster's tiered storage.</summary>
-public sealed record TieringRole(StoreLocation Store)
+internal sealed record TieringRole(StoreLocation Store)
 {
     /// <summary>Each broker's memory for records from the store.</summary>
     public long CacheBytes { get; init; } = TieringOptions.DefaultCacheBytes;
@@ -169,7 +169,7 @@ public sealed record TieringRole(StoreLocation Store)
 /// <param name="Certificate">This process's certificate; null if the brokers ask for none.</param>
 /// <param name="Authority">The CA certificates that sign the brokers' certificates; null: those that the operating system trusts.</param>
 /// <param name="User">The user name; null if the brokers ask for none.</param>
-public sealed record ClusterAccess(bool IsEncrypted, TlsCertificateFiles? Certificate, string? Authority, string? User, string Password, string Mechanism)
+internal sealed record ClusterAccess(bool IsEncrypted, TlsCertificateFiles? Certificate, string? Authority, string? User, string Password, string Mechanism)
 {
     /// <summary>Where tokens come from; null for a mechanism without them.</summary>
     public Kernel.TokenSettings? Tokens { get; init; }
@@ -186,7 +186,7 @@ public sealed record ClusterAccess(bool IsEncrypted, TlsCertificateFiles? Certif
 }
 
 /// <summary>A gateway, to which tenants' Kafka clients connect.</summary>
-public sealed record GatewayRole
+internal sealed record GatewayRole
 {
     /// <summary>From 0, unique within the region.</summary>
     public int Number { get; init; }
@@ -210,7 +210,7 @@ public sealed record GatewayRole
 }
 
 /// <summary>The link: serves the region's topics to other regions, and keeps this region's mirrors up to date.</summary>
-public sealed record LinkRole(ListenerOptions Listener)
+internal sealed record LinkRole(ListenerOptions Listener)
 {
     /// <summary>Whether it sends and accepts compressed records.</summary>
     public bool Compresses { get; init; } = true;
@@ -224,7 +224,7 @@ public sealed record LinkRole(ListenerOptions Listener)
 
 /// <summary>The region's control API, and the reconcilers that apply the ledger to the region's cluster.</summary>
 /// <param name="Peers">The listener for control nodes and other processes on other machines; null if there are none.</param>
-public sealed record ControlRole(ListenerOptions Api, ListenerOptions? Peers = null)
+internal sealed record ControlRole(ListenerOptions Api, ListenerOptions? Peers = null)
 {
     /// <summary>Where the control node publishes events and receives commands; null: it does neither.</summary>
     public RabbitMqOptions? Events { get; init; }
@@ -232,15 +232,15 @@ public sealed record ControlRole(ListenerOptions Api, ListenerOptions? Peers = n
 
 /// <summary>The schema registry.</summary>
 /// <param name="DataFolder">The folder for snapshots of the schema logs.</param>
-public sealed record RegistryRole(ListenerOptions Listener, string DataFolder);
+internal sealed record RegistryRole(ListenerOptions Listener, string DataFolder);
 
 /// <summary>The quota service, which starts when the first limit is set.</summary>
 /// <param name="Store">The region's Redis, as `host:port,password=…`; null for a store in this process.</param>
-public sealed record QuotaRole(ListenerOptions Listener, string? Store = null);
+internal sealed record QuotaRole(ListenerOptions Listener, string? Store = null);
 
 /// <summary>The region's HTTP front end, which forwards requests to the control API and to a schema registry. With a gateway in the process, it serves records too.</summary>
 /// <param name="Https">A second listener, for clients that connect with TLS; null: none.</param>
-public sealed record HttpRole(ListenerOptions Listener, ListenerOptions? Https = null)
+internal sealed record HttpRole(ListenerOptions Listener, ListenerOptions? Https = null)
 {
     /// <summary>The listener for gRPC; null: none.</summary>
     public ListenerOptions? Grpc { get; init; }
@@ -264,7 +264,7 @@ public sealed record HttpRole(ListenerOptions Listener, ListenerOptions? Https =
 /// <summary>
 /// The roles of one region that run in this process. A null or empty role does not run here. Immutable.
 /// </summary>
-public sealed record RegionOptions
+internal sealed record RegionOptions
 {
     public required RegionId Region { get; init; }
 

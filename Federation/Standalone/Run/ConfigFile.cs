@@ -10,7 +10,7 @@ namespace Federation.Standalone.Run;
 /// <summary>A mistake in the configuration.</summary>
 /// <param name="Place">The file with its line, or the environment variable.</param>
 /// <param name="Message">What is wrong, and what to write instead.</param>
-public sealed record ConfigMistake(string Place, string Message)
+internal sealed record ConfigMistake(string Place, string Message)
 {
     /// <summary>Whether `fed run` refuses to start. With other mistakes a region runs, but not as it should; `fed run --check` rejects them too.</summary>
     public bool PreventsStart { get; init; } = true;

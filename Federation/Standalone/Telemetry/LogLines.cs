@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Console;
 namespace Federation.Standalone.Telemetry;
 
 /// <summary>The form of a process's log lines.</summary>
-public enum LogFormat
+internal enum LogFormat
 {
     /// <summary>For people.</summary>
     Text,

@@ -5,7 +5,7 @@ namespace Federation.Standalone.Up;
 /// <summary>The ports of a region by its number, from 0: each 100 above the region before, all shifted by the offset. Pure.</summary>
 /// <param name="Region">0 or above.</param>
 /// <param name="Offset">Added to every port.</param>
-public readonly record struct Ports(int Region, int Offset)
+internal readonly record struct Ports(int Region, int Offset)
 {
     /// <summary>Where tenants' Kafka clients connect.</summary>
     public int Kafka => 9092 + Shift;

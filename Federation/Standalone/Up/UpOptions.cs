@@ -4,7 +4,7 @@ using Kernel.Ids;
 namespace Federation.Standalone.Up;
 
 /// <summary>What `fed up` was asked for.</summary>
-public sealed record UpOptions
+internal sealed record UpOptions
 {
     /// <summary>The regions, in the order in which ports are given.</summary>
     public required IReadOnlyList<RegionId> Regions { get; init; }

@@ -8,7 +8,7 @@ namespace Protocol.Transport.Clusters;
 /// </summary>
 /// <param name="hasFixedVersions">See <see cref="ClusterConnection"/>.</param>
 /// <param name="time">The clock for time limits; null: the system's.</param>
-public sealed class BootstrapBrokers(IReadOnlyList<DnsEndPoint> addresses, string clientId, bool hasFixedVersions = false, TimeProvider? time = null) : IAsyncDisposable
+internal sealed class BootstrapBrokers(IReadOnlyList<DnsEndPoint> addresses, string clientId, bool hasFixedVersions = false, TimeProvider? time = null) : IAsyncDisposable
 {
     private readonly ClusterClient _client =
         new ClusterConnector(ClusterAddress.OfProcess(addresses), clientId, time) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = hasFixedVersions }.Open();

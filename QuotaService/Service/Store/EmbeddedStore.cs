@@ -13,7 +13,7 @@ namespace QuotaService.Service.Store;
 /// A store inside this process, for a region with one instance of the service. It is Garnet, which runs the same script as Redis. It listens on a free loopback
 /// port with a random password, and keeps everything in memory. After a restart, the holders report what they know.
 /// </summary>
-public sealed class EmbeddedStore : ILeaseStore
+internal sealed class EmbeddedStore : ILeaseStore
 {
     private readonly GarnetServer _server;
     private readonly RedisLeaseStore _store;

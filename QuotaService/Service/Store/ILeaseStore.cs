@@ -7,7 +7,7 @@ namespace QuotaService.Service.Store;
 public readonly record struct StoreAsk(QuotaKey Key, BucketLimit Limit, LeaseAsk Ask);
 
 /// <summary>Stores a region's buckets, for all its gateways and all instances of the service.</summary>
-public interface ILeaseStore : IAsyncDisposable
+internal interface ILeaseStore : IAsyncDisposable
 {
     /// <summary>
     /// Processes requests, each completely or not at all, and returns the answers in the same order. Throws <see cref="StoreException"/> if the store does not
@@ -17,4 +17,4 @@ public interface ILeaseStore : IAsyncDisposable
 }
 
 /// <summary>The store cannot be reached, or did not answer in time.</summary>
-public sealed class StoreException(string message, Exception? inner = null) : Exception(message, inner);
+internal sealed class StoreException(string message, Exception? inner = null) : Exception(message, inner);

@@ -12,7 +12,7 @@ namespace QuotaService.Service.Store;
 /// and the script runs once for each tenant. The connection is restored automatically, also after a failover. A replica that takes over may lack the last
 /// changes. Then the store leases at most the burst of each bucket once more, and charges it when the holders ask again.
 /// </summary>
-public sealed class RedisLeaseStore : ILeaseStore
+internal sealed class RedisLeaseStore : ILeaseStore
 {
     /// <summary>
     /// How often to ask the servers which of them is the master. If an operator makes a replica the master while both run, nothing else tells the client, and the new

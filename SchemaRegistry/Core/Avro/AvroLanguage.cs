@@ -8,7 +8,7 @@ namespace SchemaRegistry.Core.Avro;
 /// Avro as a schema language of the registry: the verdicts and texts of Java's Avro 1.12, in bounded time. Names of new schemas are of ASCII
 /// letters, digits and underscores, and their defaults fit; look-ups and references are taken as they are stored.
 /// </summary>
-public sealed class AvroLanguage : ISchemaLanguage
+internal sealed class AvroLanguage : ISchemaLanguage
 {
     public SchemaType Type => SchemaType.Avro;
 

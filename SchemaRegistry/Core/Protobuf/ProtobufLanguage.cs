@@ -7,7 +7,7 @@ namespace SchemaRegistry.Core.Protobuf;
 /// Protobuf as a schema language of the registry: .proto files and base64 of descriptors, as leniently read and as strictly compared as by
 /// Confluent's. Types are not looked for when a schema is parsed; what cannot be found shows when it is normalised.
 /// </summary>
-public sealed class ProtobufLanguage : ISchemaLanguage
+internal sealed class ProtobufLanguage : ISchemaLanguage
 {
     public SchemaType Type => SchemaType.Protobuf;
 

@@ -1,7 +1,7 @@
 namespace SchemaRegistry.Core.Subjects;
 
 /// <summary>Chooses the id of a new schema. An id never names two schemas, even if a failover has lost the record that assigned it: messages still have it.</summary>
-public static class SchemaIds
+internal static class SchemaIds
 {
     /// <summary>
     /// The ids that a new home leaves out for each fencing epoch since the last failover that it finds in its log. So it stays clear of all lost homes, also of those that

@@ -8,7 +8,7 @@ namespace SchemaRegistry.Service.Http;
 /// <summary>What a request is answered with.</summary>
 /// <param name="Body">JSON, or a schema's text as it is.</param>
 /// <param name="Offset">Of the write in the tenant's log, for readers elsewhere; -1 for none.</param>
-public readonly record struct Answer(int Status, ReadOnlyMemory<byte> Body, long Offset = -1)
+internal readonly record struct Answer(int Status, ReadOnlyMemory<byte> Body, long Offset = -1)
 {
     private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 

@@ -3,7 +3,7 @@ using SchemaRegistry.Core.Subjects;
 namespace SchemaRegistry.Service.Http;
 
 /// <summary>Errors that are not the registry's own: the HTTP status is their code.</summary>
-public static class HttpErrors
+internal static class HttpErrors
 {
     public static readonly RegistryError NotFound = new(404, "HTTP 404 Not Found");
     public static readonly RegistryError MethodNotAllowed = new(405, "HTTP 405 Method Not Allowed");

@@ -1,7 +1,7 @@
 namespace SchemaRegistry.Service.Http;
 
 /// <summary>Which media types the registry reads and writes.</summary>
-public static class MediaTypes
+internal static class MediaTypes
 {
     public const string Default = "application/vnd.schemaregistry.v1+json";
     private const string Unversioned = "application/vnd.schemaregistry+json";

@@ -76,7 +76,7 @@ public readonly record struct SchemaLogPage(IReadOnlyList<SchemaLogRecord> Recor
 }
 
 /// <summary>The records do not fit the log's largest batch.</summary>
-public sealed class SchemaTooLargeException(string message) : Exception(message);
+internal sealed class SchemaTooLargeException(string message) : Exception(message);
 
 /// <summary>The log was cut, or deleted and made again: what was read of it is worth nothing.</summary>
-public sealed class SchemaLogLostException(string message) : Exception(message);
+internal sealed class SchemaLogLostException(string message) : Exception(message);

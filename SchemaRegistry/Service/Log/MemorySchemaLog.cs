@@ -1,7 +1,7 @@
 namespace SchemaRegistry.Service.Log;
 
 /// <summary>A log in memory, for tests and trials: several instances may share its storage as they would share a topic.</summary>
-public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLog
+internal sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLog
 {
     /// <summary>What outlives an instance. Thread-safe.</summary>
     public sealed class Storage

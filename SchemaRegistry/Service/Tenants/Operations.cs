@@ -1,7 +1,7 @@
 namespace SchemaRegistry.Service.Tenants;
 
 /// <summary>Names of operations, as in Confluent's ACLs.</summary>
-public static class Operations
+internal static class Operations
 {
     private static readonly (RegistryOperation Operation, string Name)[] Names =
     [

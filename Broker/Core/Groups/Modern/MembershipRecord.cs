@@ -1,7 +1,7 @@
 namespace Broker.Core.Groups.Modern;
 
 /// <summary>A record of a consumer group or share group in __consumer_offsets. One whose value is null is a tombstone. A closed hierarchy.</summary>
-public abstract record MembershipRecord(string GroupId, GroupType Type) : GroupRecord(GroupId)
+internal abstract record MembershipRecord(string GroupId, GroupType Type) : GroupRecord(GroupId)
 {
     /// <summary>The group exists while it has this record.</summary>
     public sealed record Epoch(string GroupId, GroupType Type, GroupEpoch? Value) : MembershipRecord(GroupId, Type);

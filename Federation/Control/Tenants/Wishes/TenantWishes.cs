@@ -12,7 +12,7 @@ using Protocol.Contracts.Control;
 namespace Federation.Control.Tenants.Wishes;
 
 /// <summary>Changes tenants to match files. If it is interrupted, apply the same files again to continue. Thread-safe.</summary>
-public sealed class TenantWishes(string region, IControlLedger ledger, ControlNode control, TenantOnboarder onboarder, Clock clock)
+internal sealed class TenantWishes(string region, IControlLedger ledger, ControlNode control, TenantOnboarder onboarder, Clock clock)
 {
     /// <summary>Less than the region's HTTP front end waits, and than the minute that `fed` waits.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);

@@ -4,7 +4,7 @@ using Federation.Core.Tenancy.Accounts;
 namespace Federation.Core.Tenancy.Authentication;
 
 /// <summary>SASL/PLAIN (RFC 4616): one token with user name and password.</summary>
-public sealed class PlainExchange(SignInContext context) : ISaslExchange
+internal sealed class PlainExchange(SignInContext context) : ISaslExchange
 {
     /// <inheritdoc />
     public string? UserName { get; private set; }

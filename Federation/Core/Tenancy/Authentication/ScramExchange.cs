@@ -10,7 +10,7 @@ namespace Federation.Core.Tenancy.Authentication;
 /// <param name="context">The tenant directory, region and time for the check.</param>
 /// <param name="hash">SHA-256 or SHA-512.</param>
 /// <param name="serverNonce">Random printable characters without a comma, different for every attempt.</param>
-public sealed class ScramExchange(SignInContext context, HashAlgorithmName hash, string serverNonce) : ISaslExchange
+internal sealed class ScramExchange(SignInContext context, HashAlgorithmName hash, string serverNonce) : ISaslExchange
 {
     private ScramClientFirst? _first;
     private string _serverFirst = "";

@@ -4,7 +4,7 @@ namespace SchemaRegistry.Core.Subjects.Contracts;
 /// What can be said of a rule's expression without running it (validateRules, error 42210): that there is one, and that its strings and brackets
 /// are closed. CEL and JSONata have those in common; their grammars are the clients' business.
 /// </summary>
-public static class RuleExpressions
+internal static class RuleExpressions
 {
     private static readonly string[] TypesWithExpressions = ["CEL", "CEL_FIELD", "JSONATA"];
 

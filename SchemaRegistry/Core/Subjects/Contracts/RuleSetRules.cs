@@ -3,7 +3,7 @@ using Kernel;
 namespace SchemaRegistry.Core.Subjects.Contracts;
 
 /// <summary>What a rule set must look like to be stored (error 42210). What its expressions mean is the clients' business.</summary>
-public static class RuleSetRules
+internal static class RuleSetRules
 {
     private static readonly string[] Kinds = ["TRANSFORM", "CONDITION"];
     private static readonly string[] MigrationModes = ["UPGRADE", "DOWNGRADE", "UPDOWN"];

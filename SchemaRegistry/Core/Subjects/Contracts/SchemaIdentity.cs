@@ -8,7 +8,7 @@ namespace SchemaRegistry.Core.Subjects.Contracts;
 /// The GUID of a schema: MD5 over its text, references, metadata and rules in Confluent's order of bytes. Equal content has the same GUID in
 /// every registry of the world. The language is not part of it. MD5 finds equals here, it protects nothing.
 /// </summary>
-public static class SchemaIdentity
+internal static class SchemaIdentity
 {
     private static readonly byte[] Present = [1];
 

@@ -7,10 +7,10 @@ public abstract record RegistryRecord;
 public sealed record SchemaRecord(string Subject, int Version, StoredSchema? Schema) : RegistryRecord;
 
 /// <summary>Settings of a subject, of a context (":.context:") or, for null, of the default context.</summary>
-public sealed record ConfigRecord(string? Subject, RegistryConfig? Config) : RegistryRecord;
+internal sealed record ConfigRecord(string? Subject, RegistryConfig? Config) : RegistryRecord;
 
 /// <summary>Mode of a subject, of a context or, for null, of the default context.</summary>
-public sealed record ModeRecord(string? Subject, RegistryMode? Mode) : RegistryRecord;
+internal sealed record ModeRecord(string? Subject, RegistryMode? Mode) : RegistryRecord;
 
 /// <summary>Softly deletes all versions of a subject up to one.</summary>
 public sealed record DeleteSubjectRecord(string Subject, int Version) : RegistryRecord;
@@ -19,7 +19,7 @@ public sealed record DeleteSubjectRecord(string Subject, int Version) : Registry
 public sealed record ClearSubjectRecord(string Subject) : RegistryRecord;
 
 /// <summary>A context that exists although nothing need be in it.</summary>
-public sealed record ContextRecord(string Context, bool Exists) : RegistryRecord;
+internal sealed record ContextRecord(string Context, bool Exists) : RegistryRecord;
 
 /// <summary>
 /// The highest schema id that a context ever assigned; 0 if unknown. Written when the schema with this id is deleted permanently, because compaction then removes
@@ -28,7 +28,7 @@ public sealed record ContextRecord(string Context, bool Exists) : RegistryRecord
 public sealed record HighestIdRecord(string Context, int Id) : RegistryRecord;
 
 /// <summary>A context has left out the ids that a failover may have lost; fencing epoch 0 if it never has. Only this registry has this kind.</summary>
-public sealed record FailoverRecord(string Context, long FencingEpoch) : RegistryRecord;
+internal sealed record FailoverRecord(string Context, long FencingEpoch) : RegistryRecord;
 
 /// <summary>A number that the import of an old registry's log remembers; null deletes it. Only this registry has this kind.</summary>
 internal sealed record ImportMarkRecord(string Name, long? Value) : RegistryRecord;

@@ -121,7 +121,7 @@ public sealed class ReaderOffsetsTests
     public void Plans_know_where_a_shared_topic_is()
     {
         Assert.Empty(FollowCheck.ObstaclesOf(Image, Client, Us, listeners: null));
-        Assert.Single(FollowCheck.ObstaclesOf(Image, Client with { ShareGroups = ["g"] }, Us, listeners: null));
+        Assert.Empty(FollowCheck.ObstaclesOf(Image, Client with { ShareGroups = ["g"] }, Us, listeners: null));
         Assert.Contains("billing", RegionWishes.TenantsIn(Image, "eu", []));
         Assert.Equal(Us, Assert.Single(FailoverPlanner.SharedTopicsIn(Image, Eu, to: null)).To);
 

@@ -465,6 +465,12 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
 
         public async ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default)
         {
+            // This one is for all topics together.
+            if (command is FederationCommand.PreferHome)
+            {
+                return await ledger.ExecuteAsync(command, cancel);
+            }
+
             Task all;
             lock (_gate)
             {

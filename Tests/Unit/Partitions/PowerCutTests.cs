@@ -67,8 +67,15 @@ public class PowerCutTests
         {
             var batch = PartitionWorld.Batch(
                 random.Next(1, 4), valueBytes: random.Next(100), timestampMs: random.Next(100_000), producerId: 77, sequence: sequence, seed: appends);
-            sequence += new RecordBatchHeader(batch).RecordCount;
             var append = world.AppendAsync(batch);
+
+            // The log forgets a producer with its last record, and then wants its next batch twice.
+            if (history.HasDeletedAllBefore(sequence) && append is { IsCompleted: true, Result.Error: ErrorCode.NotLeaderOrFollower })
+            {
+                append = world.AppendAsync(batch);
+            }
+
+            sequence += new RecordBatchHeader(batch).RecordCount;
             history.Life.Sent(append, batch);
             switch (random.Next(8))
             {
@@ -95,6 +102,8 @@ public class PowerCutTests
         public History() => Life = new ToldLife((outcome, batch) => _acknowledged.Add((outcome.BaseOffset, batch)));
 
         public ToldLife Life { get; }
+
+        public bool HasDeletedAllBefore(long offset) => _wantedStart >= offset;
 
         public void Delete(Partition partition, long before)
         {

@@ -280,7 +280,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             Region = region.Name, Fork = topic, Partition = partition, Offset = offset, WantsProbe = true, WithRecord = withRecord,
         };
         var (_, last) = await ReadAsync(request, cancel).ConfigureAwait(false);
-        return DigestCodec.Read(last.Probe ?? throw new IOException($"region {region} has sent no digests of {topic}"), last.From);
+        return DigestCodec.Read(last);
     }
 
     private async Task<(byte[] Records, long From)> ReadAsync(string fork, int partition, long offset, bool wantsMore, CancellationToken cancel)

@@ -59,8 +59,15 @@ internal static class DigestCodec
     }
 
     /// <summary>Throws <see cref="IOException"/> if the message is incomplete.</summary>
-    public static LogProbe Read(ProbedBatch probe, long from)
+    public static LogProbe Read(ForkBytes message)
     {
+        var (probe, from) = (message.Probe, message.From);
+        if (probe is null)
+        {
+            // The log has no batch there.
+            return new(from, Batch: null);
+        }
+
         if (probe is not { Batch: not null, Record.Length: 0 or RecordBytes })
         {
             throw new IOException($"the digest of offset {from} is malformed");

@@ -45,7 +45,14 @@ public sealed class LogProbeTests
     public void Another_region_learns_the_kind_of_a_marker(bool? isCommit)
     {
         var probe = Marker(7, isCommit: true, Offset) with { IsCommit = isCommit };
-        Assert.Equal(probe, DigestCodec.Read(DigestCodec.Write(probe).Probe, Offset));
+        Assert.Equal(probe, DigestCodec.Read(DigestCodec.Write(probe)));
+    }
+
+    [Fact]
+    public void Another_region_learns_that_a_log_has_no_batch_at_an_offset()
+    {
+        var probe = LogProbe.Of([], Offset, withRecord: true);
+        Assert.Equal(probe, DigestCodec.Read(DigestCodec.Write(probe)));
     }
 
     private static LogProbe Marker(long producerId, bool isCommit, long offset)

@@ -73,6 +73,9 @@ public sealed record MirrorOptions
     /// <inheritdoc cref="Groups.FirstArrivals"/>
     internal Groups.FirstArrivals FirstArrivals { get; } = new();
 
+    /// <inheritdoc cref="Groups.StoredStartOffsets"/>
+    internal Groups.StoredStartOffsets StoredStartOffsets { get; } = new();
+
     /// <summary>Windows, intervals and back-offs.</summary>
     public MirrorSettings Settings { get; init; } = new();
 

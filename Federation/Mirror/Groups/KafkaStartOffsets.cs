@@ -13,7 +13,7 @@ namespace Federation.Mirror.Groups;
 /// that is seen to change gets the present time, unless it has risen in a group without members: a link may have stored that one.
 /// Owned by one stream, whose committed offsets never wait for it.
 /// </summary>
-internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId, Clock clock) : IAsyncDisposable
+internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId, Clock clock, StoredStartOffsets stored) : IAsyncDisposable
 {
     private const short FirstListWithTypes = 5;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -47,6 +47,7 @@ internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId,
             _asking = Task.WhenAll(brokers.Select(broker => AskAsync(_client.To(broker))).ToList());
         }
 
+        changed.RemoveAll(stored.IsEcho);
         return changed;
     }
 

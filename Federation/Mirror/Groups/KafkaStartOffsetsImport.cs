@@ -103,6 +103,7 @@ internal sealed class KafkaStartOffsetsImport(MirrorOptions options, ClusterClie
             foreach (var (commit, offset) in topic)
             {
                 request.Topics[^1].Partitions.Add(new() { PartitionIndex = commit.Partition, StartOffset = offset!.Value });
+                options.StoredStartOffsets.Note(commit with { Offset = offset.Value });
             }
         }
 

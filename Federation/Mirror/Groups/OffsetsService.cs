@@ -92,7 +92,8 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         var route = RouteOf(request);
         var newTopics = request.NewTopics.ToHashSet(StringComparer.Ordinal);
         var nextReport = options.Clock.Monotonic + ReportInterval;
-        await using var shares = new KafkaStartOffsets(options.AddressOf(route.Source), $"federation-offsets-{request.DestinationRegion}", options.Clock);
+        await using var shares = new KafkaStartOffsets(
+            options.AddressOf(route.Source), $"federation-offsets-{request.DestinationRegion}", options.Clock, options.StoredStartOffsets);
         var isCurrent = false;
         while (!cancel.IsCancellationRequested)
         {

@@ -1,5 +1,6 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
+using Federation.Mirror.Groups;
 
 namespace Tests.Unit.KafkaReplicas;
 
@@ -31,6 +32,20 @@ public sealed class ImportedStartOffsetsTests
     {
         _rules.Settle(At(70, timeMs: 2000), storedMs: null);
         Assert.Null(_rules.Decide(At(80, timeMs: 3000), present: 100, end: 100));
+    }
+
+    [Fact]
+    public void An_offset_that_a_link_has_stored_does_not_go_back_and_undo_a_reset()
+    {
+        var stored = new StoredStartOffsets();
+        Assert.False(stored.IsEcho(At(25, timeMs: -1)));
+        stored.Note(At(25, timeMs: 1000));
+        stored.Note(At(5, timeMs: 2000));
+        Assert.True(stored.IsEcho(At(25, timeMs: -1)));
+
+        // These are the work of the group's members on Kafka.
+        Assert.False(stored.IsEcho(At(26, timeMs: -1)));
+        Assert.False(stored.IsEcho(At(20, timeMs: 3000)));
     }
 
     private static GroupCommit At(long offset, long timeMs) =>

@@ -30,6 +30,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
 
     // The subjects of keys and of values can be in different contexts, where one id means different schemas.
     private readonly Dictionary<(string Part, SchemaId Id), (RecordSchema? Schema, string? Error)> _schemas = [];
+    private readonly HashSet<SchemaId> _ids = [];
 
     /// <summary>
     /// Finds the schemas of some records from a position on. Returns the position behind them. Only these records can be written.
@@ -38,8 +39,9 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
     public async ValueTask<int> PrepareAsync(List<StoredRecord> records, int first = 0)
     {
         _schemas.Clear();
+        _ids.Clear();
         var end = format == RecordFormat.Json ? first : records.Count;
-        for (; end < records.Count && _schemas.Count < MaxSchemasAtOnce; end++)
+        for (; end < records.Count && _ids.Count < MaxSchemasAtOnce; end++)
         {
             await FindAsync(records[end], "key").ConfigureAwait(false);
             await FindAsync(records[end], "value").ConfigureAwait(false);
@@ -77,6 +79,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
             return;
         }
 
+        _ids.Add(id);
         try
         {
             var catalog = await call.Session.SchemasAsync().ConfigureAwait(false);

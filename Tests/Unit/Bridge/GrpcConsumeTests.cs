@@ -78,7 +78,7 @@ public sealed class GrpcConsumeTests(BridgeWorld world)
         var (caller, topic) = (world.Connect(await world.CredentialAsync(tenant)), await world.TopicAsync(1, "--tenant", tenant));
         Assert.Equal(StatusCode.InvalidArgument, await StatusAsync(new() { Topic = topic }));
         Assert.Equal(StatusCode.NotFound, await StatusAsync(new() { Topic = "unknown", Group = "g" }));
-        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "admin", "--operation", "all", "--group", "*");
+        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "admin", "--operation", "all", "--group", "*", "--yes");
         await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "app", "--operation", "describe", "--topic", topic);
         Assert.Equal(StatusCode.PermissionDenied, await StatusAsync(new() { Topic = topic, Group = "g" }));
         await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "app", "--operation", "read", "--group", "g");

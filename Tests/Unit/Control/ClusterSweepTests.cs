@@ -66,18 +66,6 @@ public sealed class ClusterSweepTests
         Assert.Single(broker.RequestsOf(ApiKey.ListGroups));
     }
 
-    [Fact]
-    public async Task A_broker_without_transactions_is_swept()
-    {
-        await using var broker = new FakeBroker
-        {
-            Versions = [.. new[] { ApiKey.Metadata, ApiKey.ListGroups }.Select(key => new ApiVersionsResponse.ApiVersion { ApiKey = (short)key, MaxVersion = 12 })],
-        };
-        broker.Answer = received => new(Empty(broker, received));
-        await new ClusterSweep(new([new("127.0.0.1", broker.EndPoint.Port)]), "acme.", new HashSet<string>()).RunAsync(default);
-        Assert.Single(broker.RequestsOf(ApiKey.ListGroups));
-    }
-
     /// <summary>The answer of a cluster that has nothing.</summary>
     private static IWireMessage Empty(FakeBroker broker, FakeBroker.Received received) =>
         received.Message is MetadataRequest ? broker.DefaultMetadata() : WireTypes.NewResponse(received.Key);

@@ -15,6 +15,8 @@ internal sealed class ListenerReader
     /// <summary>Listeners that use mutual TLS whenever the machine has a certificate. Only machines of the federation connect to them.</summary>
     private static readonly string[] BetweenMachines = ["link", "peers"];
 
+    private const string ReadSecrets = "everybody on the network could read the passwords and tokens that are sent to";
+
     /// <summary>Listeners that ask for no credential, with what a client can do there. Only the federation's processes need them.</summary>
     private static readonly Dictionary<string, string> Harms = new(StringComparer.Ordinal)
     {
@@ -27,7 +29,7 @@ internal sealed class ListenerReader
         ["bind", "advertise", "security", "certificate", "key", "certificates", "authority", "client-authority", ProxyReader.Switch, ProxyReader.Networks, "advertise-inside"];
 
     private readonly List<(ConfigNode Section, IPEndPoint Bind, bool IsDefault)> _listeners = [];
-    private readonly List<(ConfigNode Section, ListenerOptions Listener)> _unprotected = [];
+    private readonly List<(ConfigNode Section, string Why)> _unprotected = [];
     private readonly bool _hasTls;
     private readonly string _bind;
     private readonly string _host;
@@ -77,12 +79,18 @@ internal sealed class ListenerReader
 
         ListenerOptions Secure(ConfigNode node, ListenerOptions listener)
         {
-            var needsProtection = Harms.ContainsKey(listener.Name) && !IPAddress.IsLoopback(listener.Bind.Address);
-            if (needsProtection && !_hasTls && !node.HasText("security"))
+            var port = listener.Bind.Port;
+            if (!Harms.TryGetValue(listener.Name, out var harm))
             {
-                _unprotected.Add((node, listener));
+                RequireSecurity(node, listener, $"{ReadSecrets} port {port}; write mtls, which needs the files of `fed cert` under `tls`");
+            }
+            else if (!_hasTls)
+            {
+                RequireSecurity(
+                    node, listener, $"everybody who can connect to port {port} could {harm}; name the files of `fed cert` under `tls`");
             }
 
+            var needsProtection = harm is not null && !IPAddress.IsLoopback(listener.Bind.Address);
             return BetweenMachines.Contains(listener.Name) ? SecureForMachines(node, listener)
                 : SecureForServices(node, listener, needsProtection && _hasTls ? ListenerSecurity.Mtls : ListenerSecurity.Open);
         }
@@ -106,7 +114,7 @@ internal sealed class ListenerReader
             role.Mistake("origins", $"'{origin}' is not an origin; write a scheme, a host and an optional port, as https://shop.example");
         }
 
-        return new(Read(section.Section("http"), "http", 8080, Forwarded(Open)), IfNamed("https", 8443, SecureForHttp))
+        return new(Read(section.Section("http"), "http", 8080, Forwarded(SecureForPlainHttp)), IfNamed("https", 8443, SecureForHttp))
         {
             Grpc = IfNamed("grpc", 8084, SecureForGrpc),
             IdleTimeout = role.Seconds("idle-timeout") is { Ticks: > 0 } idle ? idle : null,
@@ -122,16 +130,16 @@ internal sealed class ListenerReader
             (node, listener) => secure(node, listener) with { ProxyNetworks = [.. ProxyReader.ReadNetworks(node)] };
     }
 
-    /// <summary>Adds a mistake for each listener that would give other machines access to all tenants by default.</summary>
-    /// <param name="used">The names of the listeners that this process opens.</param>
-    public void CheckProtected(IEnumerable<string> used)
+    /// <summary>Adds a mistake for each listener that would be open to other machines, or show them credentials, by default.</summary>
+    /// <param name="used">The roles of this process, or the paths of the listeners that it opens.</param>
+    public void CheckProtected(IReadOnlyCollection<string> used)
     {
-        foreach (var (section, listener) in _unprotected.Where(one => used.Contains(one.Listener.Name)))
+        foreach (var (section, why) in _unprotected)
         {
-            section.Mistake(
-                "security",
-                $"is missing, so everybody who can connect to port {listener.Bind.Port} could {Harms[listener.Name]}; "
-                + "name the files of `fed cert` under `tls`, or write open if your network protects the port");
+            if (used.Contains(section.Place) || used.Contains(section.Place.Split('.')[0]))
+            {
+                section.Mistake("security", $"is missing, so {why}, or write open if your network protects the port");
+            }
         }
     }
 
@@ -163,9 +171,6 @@ internal sealed class ListenerReader
         text.Contains(':', StringComparison.Ordinal) && !text.StartsWith('[') && IPAddress.TryParse(text, out _) ? $"[{text}]" : text;
 
     private static bool IsAny(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
-
-    private static ListenerOptions Open(ConfigNode section, ListenerOptions listener) =>
-        listener with { Security = section.Choice("security", ListenerSecurity.Open, ("open", ListenerSecurity.Open)) };
 
     /// <summary>The federation's own processes may not reach the load balancer whose address clients get, so the listener can have another address for them.</summary>
     private static ListenerOptions BehindLoadBalancer(ConfigNode section, ListenerOptions listener)
@@ -240,6 +245,16 @@ internal sealed class ListenerReader
         return listener;
     }
 
+    /// <summary>A listener to which other machines can connect is open only if its settings say so.</summary>
+    /// <param name="why">What would happen, and how to prevent that.</param>
+    private void RequireSecurity(ConfigNode section, ListenerOptions listener, string why)
+    {
+        if (!section.HasText("security") && !IPAddress.IsLoopback(listener.Bind.Address))
+        {
+            _unprotected.Add((section, why));
+        }
+    }
+
     private ListenerOptions SecureForMachines(ConfigNode section, ListenerOptions listener)
     {
         var security = section.Choice("security", ListenerSecurity.Open, ("open", ListenerSecurity.Open), ("mtls", ListenerSecurity.Mtls));
@@ -277,6 +292,14 @@ internal sealed class ListenerReader
         return listener with { Security = security, Certificate = security == ListenerSecurity.Mtls || certificate is null ? certificate : certificate with { ClientAuthority = null } };
     }
 
+    private ListenerOptions SecureForPlainHttp(ConfigNode section, ListenerOptions listener)
+    {
+        var port = listener.Bind.Port;
+        RequireSecurity(
+            section, listener, $"{ReadSecrets} port {port}; add the listener https and write `bind: \"127.0.0.1:{port}\"` here");
+        return listener with { Security = section.Choice("security", ListenerSecurity.Open, ("open", ListenerSecurity.Open)) };
+    }
+
     private ListenerOptions SecureForHttp(ConfigNode section, ListenerOptions listener)
     {
         var security = section.Choice("security", ListenerSecurity.Tls, ("tls", ListenerSecurity.Tls), ("mtls", ListenerSecurity.Mtls));
@@ -287,11 +310,22 @@ internal sealed class ListenerReader
         return listener with { Security = security, Certificate = certificate is null ? null : certificate with { ClientAuthority = clientAuthority } };
     }
 
-    private ListenerOptions SecureForGrpc(ConfigNode section, ListenerOptions listener) =>
-        WithCertificates(section, listener, section.Choice("security", ListenerSecurity.Open, ("open", ListenerSecurity.Open), ("tls", ListenerSecurity.Tls), ("mtls", ListenerSecurity.Mtls)));
+    private ListenerOptions SecureForGrpc(ConfigNode section, ListenerOptions listener)
+    {
+        RequireSecurity(section, listener, $"{ReadSecrets} port {listener.Bind.Port}; write tls");
+        var security = section.Choice(
+            "security",
+            ListenerSecurity.Open,
+            ("open", ListenerSecurity.Open),
+            ("tls", ListenerSecurity.Tls),
+            ("mtls", ListenerSecurity.Mtls));
+        return WithCertificates(section, listener, security);
+    }
 
     private ListenerOptions SecureForTenants(ConfigNode section, ListenerOptions listener)
     {
+        var port = listener.Bind.Port;
+        RequireSecurity(section, listener, $"everybody who can connect to port {port} could use records without a credential; write sasl");
         var security = section.Choice(
             "security",
             ListenerSecurity.Open,

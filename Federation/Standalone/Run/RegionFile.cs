@@ -157,7 +157,12 @@ internal sealed class RegionFile
             CertificateReader.CheckMachine(_tlsSection, _tls, hosts.Where(static host => !ListenerReader.IsLoopback(host)).Distinct());
         }
 
-        _listeners.CheckProtected(Has(Witness) ? ["peers"] : _roles.Select(static role => role == "control" ? "peers" : role));
+        if (tenants is null)
+        {
+            CheckOpenRegistry(region);
+        }
+
+        _listeners.CheckProtected(Has(Witness) ? ["control.listeners.peers"] : _roles);
         _listeners.CheckPorts(Has("controller") ? _roles.Append("broker").ToHashSet() : _roles);
         CheckMetricsPort(region, witness);
         return new FederationOptions
@@ -235,6 +240,23 @@ internal sealed class RegionFile
             control.Mistake(
                 "standby", $"cannot take over from {_region}, because only that node keeps the ledger; name at least {MinQuorum} `control-nodes`", preventsStart: false);
         }
+    }
+
+    /// <summary>Without a tenants file, the schemas of the tenant demo need no credential, also behind listeners with TLS.</summary>
+    private void CheckOpenRegistry(RegionOptions region)
+    {
+        var registry = region.Registry?.Listener;
+        var isChosen = region.Gateways.SelectMany(static gateway => gateway.Listeners).Append(registry)
+            .Any(static listener => IsReachable(listener) && listener!.Security == ListenerSecurity.Open);
+        if (registry is not null && !isChosen && (IsReachable(registry) || IsReachable(region.Http?.Https)))
+        {
+            _root.Section("registry").Mistake(
+                "tenants",
+                "is missing, so everybody who can connect could read and change the schemas of the tenant demo; "
+                + """name a file that has { "tenants": [ { "name": "demo" } ] }""");
+        }
+
+        static bool IsReachable(ListenerOptions? listener) => listener is not null && !IPAddress.IsLoopback(listener.Bind.Address);
     }
 
     /// <summary>The other roles would take the cluster of this process for the region's default cluster.</summary>

@@ -28,7 +28,10 @@ internal static class MachineConfig
         };
         var open = new { security = "open" };
         file["link"] = new { listeners = new { link = open } };
-        file["control"] = new { listeners = new { peers = open } };
+        file["control"] = new { listeners = new { peers = open, api = open } };
+        file["http"] = new { listeners = new { http = open } };
+        file["registry"] = new { listeners = new { registry = open } };
+        file["gateway"] = new { listeners = new { clients = open } };
         file["quota"] = new { listeners = new { quota = open } };
         if (machine.Zone is { } zone)
         {

@@ -16,7 +16,10 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
     private const string Property = Region + "broker:\n  properties:\n    ";
     private const string OpenBroker = "broker: {listeners: {internal: {security: open}}}\n";
     private const string OpenServices = "\nFED_LINK_LISTENERS_LINK_SECURITY=open\nFED_CONTROL_LISTENERS_PEERS_SECURITY=open"
-        + "\nFED_QUOTA_LISTENERS_QUOTA_SECURITY=open";
+        + "\nFED_QUOTA_LISTENERS_QUOTA_SECURITY=open" + OpenToClients;
+
+    private const string OpenToClients = "\nFED_GATEWAY_LISTENERS_CLIENTS_SECURITY=open\nFED_HTTP_LISTENERS_HTTP_SECURITY=open"
+        + "\nFED_CONTROL_LISTENERS_API_SECURITY=open\nFED_REGISTRY_LISTENERS_REGISTRY_SECURITY=open";
 
     private const string Outside = Region + "host: eu.example\nbind: '*'\n" + OpenBroker;
     private const string Admins = "control: {operators: {folder}/operators}\n";
@@ -246,7 +249,7 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         "region.yaml:2: tls.certificate is {folder}/old/certificate.pem, which expired on {expired}; renew it")]
     [InlineData(
         Outside + Admins + "tls: {certificate: {folder}/us/certificate.pem, key: {folder}/us/key.pem, authority: {folder}/authority.pem}"
-        + "\nFED_QUOTA_LISTENERS_QUOTA_BIND=127.0.0.1",
+        + "\nFED_QUOTA_LISTENERS_QUOTA_BIND=127.0.0.1" + OpenToClients,
         "region.yaml:6: tls.certificate is {folder}/us/certificate.pem, which is not valid for eu.example, so other machines refuse this one; "
         + "add the name with `fed cert --also eu.example`")]
     [InlineData(

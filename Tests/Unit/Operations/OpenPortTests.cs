@@ -11,6 +11,11 @@ public sealed class OpenPortTests : IDisposable
 {
     private const string Outside = "region: eu\nhost: eu.example\nbind: '*'\nbroker: {listeners: {internal: {security: open}}}\n";
 
+    private static readonly string[] OfProcesses = ["link.listeners.link", "control.listeners.peers", "quota.listeners.quota"];
+
+    private static readonly string[] OfClients =
+        ["gateway.listeners.clients", "http.listeners.http", "control.listeners.api", "registry.listeners.registry"];
+
     private readonly string _folder = Directory.CreateTempSubdirectory("open-ports-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -22,25 +27,47 @@ public sealed class OpenPortTests : IDisposable
     [InlineData("region: eu\ncontrol: {listeners: {peers: {bind: '[::]:18082'}}}", "control.listeners.peers")]
     public void Without_tls_a_listener_for_the_federations_processes_is_refused(string text, string listeners)
     {
-        var (options, mistakes) = Read(text);
+        var (options, mistakes) = Read(text, open: OfClients);
         Assert.Null(options);
-        Assert.Equal(listeners, string.Join(' ', mistakes.Select(static one => one.Message.Split(".security is missing")[0]).Order()));
+        Assert.Equal(listeners, ListenersIn(mistakes));
         Assert.All(mistakes, static one => Assert.Contains("`fed cert`", one.Message, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(Outside, "control.listeners.api gateway.listeners.clients http.listeners.http registry.listeners.registry")]
+    [InlineData(Outside + "roles: [broker, gateway]\ncontrol-nodes: {eu: a}", "gateway.listeners.clients")]
+    [InlineData("region: eu\ngateway: {listeners: {more: {bind: '*:9095'}}}", "gateway.listeners.more")]
+    [InlineData("region: eu\nhttp: {listeners: {grpc: {bind: '[::]:8084'}}}", "http.listeners.grpc")]
+    public void A_listener_for_clients_needs_its_security_with_and_without_tls(string text, string listeners)
+    {
+        foreach (var tls in new[] { "", Tls() })
+        {
+            var (options, mistakes) = Read($"{text}\n{tls}", open: OfProcesses);
+            Assert.Null(options);
+            Assert.Equal(listeners, ListenersIn(mistakes));
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_address_with_tls_needs_the_registrys_tenants(bool hasFile)
+    {
+        var file = Path.Combine(_folder, "tenants.json");
+        File.WriteAllText(file, MachineConfig.RegistryTenants);
+        var https = "http: {listeners: {https: {bind: '*:8443', advertise: eu.example}}}";
+        var (_, mistakes) = Read($"region: eu\n{https}\n{Tls()}\n{(hasFile ? $"registry: {{tenants: {file}}}" : "")}");
+        Assert.Equal(hasFile ? [] : ["registry.tenants is missing"], mistakes.Select(static one => one.Message.Split(',')[0]));
+    }
+
     [Fact]
-    public void A_network_that_protects_the_ports_is_the_users_choice() => Assert.Empty(Read(
-        Outside + "link: {listeners: {link: {security: open}}}\ncontrol: {listeners: {peers: {security: open}}}\n"
-        + "quota: {listeners: {quota: {security: open}}}").Mistakes);
+    public void A_network_that_protects_the_ports_is_the_users_choice() =>
+        Assert.Empty(Read(Outside, open: [.. OfProcesses, .. OfClients]).Mistakes);
 
     [Fact]
     public void With_tls_these_listeners_require_a_certificate()
     {
-        using var authority = DevelopmentAuthority.OpenOrCreate(_folder);
-        var own = Path.Combine(_folder, "eu");
-        authority.Issue(own, "eu.example", TimeSpan.FromDays(365));
-        var (options, mistakes) = Read(
-            Outside + $"tls: {{certificate: {own}/certificate.pem, key: {own}/key.pem, authority: {own}/authority.pem}}");
+        var (options, mistakes) = Read(Outside + Tls(), open: OfClients);
         Assert.Empty(mistakes);
         var region = options!.Regions[0];
         Assert.All(
@@ -56,6 +83,21 @@ public sealed class OpenPortTests : IDisposable
         Assert.Equal(
             starts, Read($"region: eu\ngateway: {{listeners: {{clients: {{proxy-protocol: true{networks}}}}}}}").Options is not null);
 
-    private static (FederationOptions? Options, IReadOnlyList<ConfigMistake> Mistakes) Read(string text) =>
-        RegionFile.Read(ConfigFile.Parse("region.yaml", text, new Hashtable { ["FED_CONTROL_ADMIN_TOKEN"] = "dummy" }));
+    private static string ListenersIn(IEnumerable<ConfigMistake> mistakes) =>
+        string.Join(' ', mistakes.Select(static one => one.Message.Split(".security is missing")[0]).Order());
+
+    /// <param name="open">The listeners that get `security: open`.</param>
+    private static (FederationOptions? Options, IReadOnlyList<ConfigMistake> Mistakes) Read(string text, params string[] open)
+    {
+        var variables = open.ToDictionary(static one => $"FED_{one.Replace('.', '_').ToUpperInvariant()}_SECURITY", static _ => "open");
+        return RegionFile.Read(ConfigFile.Parse("region.yaml", text, new Hashtable(variables) { ["FED_CONTROL_ADMIN_TOKEN"] = "dummy" }));
+    }
+
+    private string Tls()
+    {
+        using var authority = DevelopmentAuthority.OpenOrCreate(_folder);
+        var own = Path.Combine(_folder, "eu");
+        authority.Issue(own, "eu.example", TimeSpan.FromDays(365));
+        return $"tls: {{certificate: {own}/certificate.pem, key: {own}/key.pem, authority: {own}/authority.pem}}";
+    }
 }

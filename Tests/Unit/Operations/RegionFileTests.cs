@@ -45,7 +45,8 @@ public class RegionFileTests
     [Theory]
     [InlineData("'::1'", "[::1]:9092", "[::1]:9092")]
     [InlineData(
-        "'::'\nhost: 'fd00::7'\nroles: [broker, gateway]\ncontrol-nodes: {eu-west: a}\nbroker: {listeners: {internal: {security: open}}}",
+        "'::'\nhost: 'fd00::7'\nroles: [broker, gateway]\ncontrol-nodes: {eu-west: a}\nbroker: {listeners: {internal: {security: open}}}"
+        + "\ngateway: {listeners: {clients: {security: open}}}",
         "[::]:9092", "[fd00::7]:9092")]
     public void The_local_address_can_be_an_IPv6_address(string bind, string listens, string advertised)
     {
@@ -145,7 +146,8 @@ public class RegionFileTests
     {
         var (options, mistakes) = Read(
             Good + "control-nodes: {us-east: us-east.example}\n", ("FED_REGION", "ap-south"), ("FED_HOST", "fd00::7"), ("FED_ROLES", "gateway"),
-            ("FED_CLUSTER_BOOTSTRAP", "b1:9092, [fd00::8]:9092"), ("FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE", "[fd00::9]:1234"), ("FED_TOKEN", "secret"));
+            ("FED_CLUSTER_BOOTSTRAP", "b1:9092, [fd00::8]:9092"), ("FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE", "[fd00::9]:1234"),
+            ("FED_TOKEN", "secret"), ("FED_GATEWAY_LISTENERS_CLIENTS_SECURITY", "open"));
         Assert.Empty(mistakes);
         var region = options!.Regions[0];
         Assert.Equal(("ap-south", "[fd00::9]:1234", "http://us-east.example:18082/"), (region.Region.Name, region.Addresses.Kafka, options.ControlNode?.AbsoluteUri));

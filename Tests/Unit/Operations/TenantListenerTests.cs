@@ -75,7 +75,7 @@ public sealed class TenantListenerTests : IDisposable
         Assert.Contains("region.yaml:6: gateway.listeners.tenants.advertise is 127.0.0.1, but ", Assert.Single(Read(text + Tls("eu.example")).Mistakes).ToString(), StringComparison.Ordinal);
         var tls = Tls("eu.example", "127.0.0.1");
         File.Copy(Path.Combine(Issue("other", "eu.example"), "key.pem"), Path.Combine(_folder, "machine", "key.pem"), overwrite: true);
-        Assert.Contains("region.yaml:9: tls.key is ", Assert.Single(Read(text + tls).Mistakes).ToString(), StringComparison.Ordinal);
+        Assert.Contains("region.yaml:11: tls.key is ", Assert.Single(Read(text + tls).Mistakes).ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -257,8 +257,10 @@ public sealed class TenantListenerTests : IDisposable
     private static string PairIn(string folder) => $"{{certificate: {folder}/certificate.pem, key: {folder}/key.pem}}";
 
     private static string Region(string host, string advertise, string more = "") =>
-        $"region: eu\nhost: {host}\nbind: '*'\ngateway:\n  listeners:\n    tenants: {{bind: '*:9093', advertise: '{advertise}', security: sasl{more}}}\ncontrol: {{admin-token: secret}}\n"
-        + "broker: {listeners: {internal: {security: open}}}\n";
+        $"region: eu\nhost: {host}\nbind: '*'\ngateway:\n  listeners:\n"
+        + $"    tenants: {{bind: '*:9093', advertise: '{advertise}', security: sasl{more}}}\n"
+        + "control: {admin-token: secret, listeners: {api: {security: open}}}\nbroker: {listeners: {internal: {security: open}}}\n"
+        + "http: {listeners: {http: {security: open}}}\nregistry: {listeners: {registry: {security: open}}}\n";
 
     private string Tls(params string[] names)
     {

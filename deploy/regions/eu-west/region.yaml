@@ -44,6 +44,7 @@ gateway:
     # Clients of the tenant demo, without TLS and without a credential. Remove this listener if machines that you do not trust can connect.
     # Clients of these regions run on this machine, so they receive the address at which the port is published.
     clients:
+      security: open
       advertise: 127.0.0.1:9092
 
     # Clients of all tenants, with TLS and a credential that `fed tenant create` prints. The certificate is the one under `tls`, which has to be valid for the
@@ -53,10 +54,10 @@ gateway:
       advertise: 127.0.0.1:9093
       security: sasl
 
-# Operators and schema clients connect to port 8080, or with TLS to port 8443. If other machines can connect, add `http: { bind: "127.0.0.1:8080" }` to these listeners.
-# Applications write and read records there too, and with gRPC at port 8084. Add `security: tls` to grpc before credentials cross a network.
+# Operators and schema clients connect to port 8080, or with TLS to port 8443. If other machines can connect, write `http: { bind: "127.0.0.1:8080" }` instead.
+# Applications write and read records there too, and with gRPC at port 8084. Give grpc `security: tls` before credentials cross a network.
 http:
-  listeners: { https: {}, grpc: {} }
+  listeners: { http: { security: open }, https: {}, grpc: { security: open } }
 
 control:
   # Who may use the control API: a file that `fed operator` writes, or one token in FED_CONTROL_ADMIN_TOKEN, as compose.regions.yml has it.

@@ -60,6 +60,9 @@ public sealed record BridgeOptions
     /// <summary>The federation's secret, for cursors and tickets, and for the schema registry.</summary>
     public required ReadOnlyMemory<byte> Secret { get; init; }
 
+    /// <summary>Whether an ACL of a tenant names a client's address. If none does, the clients of a principal share its schemas.</summary>
+    public Func<string, bool> HasHostAcls { get; init; } = static _ => true;
+
     /// <summary>Returns the address of the region's schema registry; null if it has none.</summary>
     public Func<Uri?> Registry { get; init; } = static () => null;
 

@@ -48,14 +48,14 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
 
         if (question is { PathTenant: { } name, Authorization: { } header } && tenants.Find(name) is { } signedIn && GatewayToken.PrincipalOf(secret.Span, name, header) is { } principal)
         {
-            return Admit(signedIn, principal);
+            return Admit(question, signedIn, principal);
         }
 
         if (RecordPass.IsIn(question.Authorization))
         {
             return RecordPass.Read(secret.Span, question.Authorization!, clock.WallMs) is { } pass && pass.Tenant == (question.PathTenant ?? pass.Tenant) && pass.AccountIn(tenants) is { } own
                 && !pass.IsRevoked(ledger.Image, HasOperator)
-                ? Admit(own, pass.Principal, pass.MayWrite)
+                ? Admit(question, own, pass.Principal, pass.MayWrite)
                 : TenantAnswer.Unauthorized;
         }
 
@@ -92,14 +92,22 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
 
         // The host name may belong to another tenant of the file.
         var isOwn = (question.PathTenant ?? account.Id.Name) == account.Id.Name && (IsOpen || answer.Tenant.Length == 0 || answer.Tenant == account.Id.Name);
-        return isOwn ? Admit(account, credential.Principal) : TenantAnswer.Unauthorized;
+        return isOwn ? Admit(question, account, credential.Principal) : TenantAnswer.Unauthorized;
     }
 
     /// <summary>The rights of a principal that has proved who it is.</summary>
-    private TenantAnswer Admit(TenantAccount account, string principal, bool mayWrite = true) =>
-        account.State is TenantState.Active or TenantState.ReadOnly && (region is not { } here || account.WhyRefused(here) is null)
-            ? new(200, account.Id.Name, new TopicRights(account.Acls, Acl.UserPrefix + principal, mayWrite))
-            : TenantAnswer.Unauthorized;
+    private TenantAnswer Admit(TenantQuestion question, TenantAccount account, string principal, bool mayWrite = true)
+    {
+        if (account.State is not (TenantState.Active or TenantState.ReadOnly)
+            || (region is { } here && account.WhyRefused(here) is not null))
+        {
+            return TenantAnswer.Unauthorized;
+        }
+
+        var client = ClientAddress.HeaderOf(secret.Span, question.Peer, question.Client);
+        var rights = new TopicRights(account.Acls, Acl.UserPrefix + principal, ClientAddress.HostIn(client), mayWrite);
+        return new(200, account.Id.Name, rights) { Client = client };
+    }
 
     /// <summary>User name and password of an Authorization header; null if it has none.</summary>
     private static (string User, byte[] Password)? Read(string? authorization)

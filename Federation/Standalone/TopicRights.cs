@@ -6,11 +6,12 @@ namespace Federation.Standalone;
 
 /// <summary>
 /// What a principal may do at the schema registry, from the tenant's ACLs: with the subjects `orders-key` and `orders-value` what it may do with the topic `orders`.
-/// ACLs for one address do not apply. Immutable.
+/// Immutable.
 /// </summary>
 /// <param name="principal">The principal, including "User:".</param>
+/// <param name="host">The client's address.</param>
 /// <param name="mayWrite">False for a viewer, who changes nothing, whatever the ACLs allow.</param>
-internal sealed class TopicRights(AclSet acls, string principal, bool mayWrite = true) : ITenantRights
+internal sealed class TopicRights(AclSet acls, string principal, string host, bool mayWrite = true) : ITenantRights
 {
     private static readonly string[] Suffixes = ["-key", "-value"];
 
@@ -31,11 +32,11 @@ internal sealed class TopicRights(AclSet acls, string principal, bool mayWrite =
         _ => true,
     };
 
-    private bool May(AclOperation operation) => acls.Allows(principal, "", operation, AclResource.Cluster, Acl.ClusterName);
+    private bool May(AclOperation operation) => acls.Allows(principal, host, operation, AclResource.Cluster, Acl.ClusterName);
 
     private bool May(AclOperation operation, SubjectName subject)
     {
         var suffix = Array.Find(Suffixes, known => subject.Subject.EndsWith(known, StringComparison.Ordinal)) ?? "";
-        return acls.Allows(principal, "", operation, AclResource.Topic, subject.Subject[..^suffix.Length]);
+        return acls.Allows(principal, host, operation, AclResource.Topic, subject.Subject[..^suffix.Length]);
     }
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using Federation.Core.Tenancy.Authentication;
 using Kernel;
 using SchemaRegistry.Serdes;
@@ -22,8 +23,10 @@ internal sealed class RegistryClient(BridgeOptions options) : IDisposable
     };
 
     /// <param name="principal">Null for clients without a credential. They can use only a registry that is open.</param>
-    public RegistryCall For(string tenant, string? principal)
+    /// <param name="address">The client's address; null if no ACL of the tenant names one.</param>
+    public RegistryCall For(string tenant, string? principal, IPAddress? address)
     {
+        var client = ClientAddress.HeaderOf(options.Secret.Span, address);
         var authorization = principal is null ? null : GatewayToken.HeaderOf(options.Secret.Span, tenant, principal);
         return async (method, path, body, cancel) =>
         {
@@ -32,6 +35,7 @@ internal sealed class RegistryClient(BridgeOptions options) : IDisposable
             if (authorization is not null)
             {
                 request.Headers.TryAddWithoutValidation("Authorization", authorization);
+                request.Headers.TryAddWithoutValidation(ClientAddress.Header, client);
             }
 
             return await _http.SendAsync(request, cancel).ConfigureAwait(false);

@@ -68,7 +68,8 @@ internal sealed class Session : IDisposable
     {
         // The registry trusts the gateway's word for the caller, so the gateway must still accept it.
         using var lease = await Connections.ShareAsync().ConfigureAwait(false);
-        return _share.SchemasOf(Caller.IsAnonymous ? null : Principal, Services);
+        var address = Services.Options.HasHostAcls(Tenant) ? Caller.Address : null;
+        return _share.SchemasOf(Caller.IsAnonymous ? null : Principal, address, Services);
     }
 
     /// <summary>Memory for a request. Dispose it when the request ends.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using SchemaRegistry.Serdes;
 
 namespace Federation.Bridge.Sessions;
@@ -34,9 +35,10 @@ internal sealed class TenantShare(string tenant, MemoryBudget memory, MemoryBudg
 
     /// <summary>Principals have different rights at the registry, so each has a cache of its own.</summary>
     /// <param name="principal">Null for clients without a credential.</param>
-    public SchemaCatalog SchemasOf(string? principal, BridgeServices services)
+    /// <param name="address">Null if the rights do not depend on the client's address.</param>
+    public SchemaCatalog SchemasOf(string? principal, IPAddress? address, BridgeServices services)
     {
-        var key = principal is null ? "" : $":{principal}";
+        var key = principal is null ? "" : $"{address} {principal}";
         if (_catalogs.TryGetValue(key, out var known))
         {
             return known;
@@ -47,6 +49,6 @@ internal sealed class TenantShare(string tenant, MemoryBudget memory, MemoryBudg
             _catalogs.Clear();
         }
 
-        return _catalogs.GetOrAdd(key, _ => new(services.Registry.For(tenant, principal), services.Options.Clock.Provider));
+        return _catalogs.GetOrAdd(key, _ => new(services.Registry.For(tenant, principal, address), services.Options.Clock.Provider));
     }
 }

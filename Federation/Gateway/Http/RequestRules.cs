@@ -11,7 +11,7 @@ namespace Federation.Gateway.Http;
 /// <summary>
 /// How a request looks to the service behind the door: the target as the client wrote it (without the registry's prefix), the client's Host
 /// (tenants are found by it), X-Forwarded-For, -Host, -Proto and -Prefix as the door saw them, whatever the client claimed. All else passes. The control API also learns an
-/// operator's certificate, unless the request has a token.
+/// operator's certificate, unless the request has a token. The registry gets the <see cref="ClientAddress"/>.
 /// </summary>
 internal static class RequestRules
 {
@@ -47,6 +47,10 @@ internal static class RequestRules
             if (isRegistry)
             {
                 headers.TryAddWithoutValidation(PrefixHeader, RegionRoutes.RegistryPrefix);
+                var peer = request.HttpContext.Connection.RemoteIpAddress;
+                var received = request.HttpContext.Request.Headers[ClientAddress.Header];
+                headers.Remove(ClientAddress.Header);
+                headers.TryAddWithoutValidation(ClientAddress.Header, ClientAddress.HeaderOf(secret.Span, peer, received));
             }
             else if (!secret.IsEmpty && headers.Authorization is null && request.HttpContext.Connection.ClientCertificate is { } certificate)
             {

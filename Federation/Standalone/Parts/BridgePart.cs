@@ -39,6 +39,7 @@ internal sealed class BridgePart : IRegionPart
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
             IsMirror = IsMirror,
+            HasHostAcls = tenant => context.Ledger.Image.Tenants.Find(tenant)?.Acls.NamesHosts != false,
             FindsKeys = (tenant, topic) => context.Ledger.HasSafeDefaults && !IsHomeOnKafka(tenant, topic),
             IsActiveActive = (tenant, topic) =>
                 context.Ledger.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, topic)) is { Regions.Length: > 1 },

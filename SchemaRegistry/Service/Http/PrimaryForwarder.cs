@@ -132,6 +132,11 @@ internal sealed class PrimaryForwarder(Uri primary, HttpClient client, bool isSa
             }
         }
 
+        if (isSameLog && request.Headers[RegistryHttp.ClientHeader] is [{ } origin])
+        {
+            message.Headers.TryAddWithoutValidation(RegistryHttp.ClientHeader, origin);
+        }
+
         message.Headers.Host = isSameLog && request.Host.HasValue ? request.Host.Value : null;
         return message;
     }

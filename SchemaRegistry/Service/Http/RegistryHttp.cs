@@ -20,6 +20,9 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
     /// <summary>Answer: the offset of a write in the tenant's log. Request: answer only once this offset is known here (read your writes).</summary>
     public const string OffsetHeader = "Federation-Schema-Offset";
 
+    /// <summary>Request: see <see cref="TenantAnswer.Client"/>.</summary>
+    public const string ClientHeader = "Federation-Client";
+
     /// <summary>The one encoding of requests' bodies that is read, as by Confluent's registry.</summary>
     public const string BodyEncoding = "gzip";
 
@@ -88,7 +91,11 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             return await OldLogCalls.AnswerAsync(http, registries.Of(imported));
         }
 
-        var tenant = directory.Find(new TenantQuestion(http.Request.Host.Host, path.Tenant, headers.Authorization));
+        var tenant = directory.Find(new TenantQuestion(http.Request.Host.Host, path.Tenant, headers.Authorization)
+        {
+            Peer = http.Connection.RemoteIpAddress, Client = headers[ClientHeader],
+        });
+        headers[ClientHeader] = tenant.Client;
         if (tenant.Status != StatusCodes.Status200OK)
         {
             return Refuse(http, tenant.Status);

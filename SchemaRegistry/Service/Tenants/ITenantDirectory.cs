@@ -1,3 +1,4 @@
+using System.Net;
 using SchemaRegistry.Core.Subjects;
 
 namespace SchemaRegistry.Service.Tenants;
@@ -24,7 +25,14 @@ public interface ITenantDirectory
 /// <param name="Host">Without the port.</param>
 /// <param name="PathTenant">From /tenants/{tenant}/…; null without it.</param>
 /// <param name="Authorization">The header; null without it.</param>
-public readonly record struct TenantQuestion(string Host, string? PathTenant, string? Authorization);
+public readonly record struct TenantQuestion(string Host, string? PathTenant, string? Authorization)
+{
+    /// <summary>The other end of the connection; null if it is unknown.</summary>
+    public IPAddress? Peer { get; init; }
+
+    /// <summary>The <see cref="TenantAnswer.Client"/> that the request claims; null without it.</summary>
+    public string? Client { get; init; }
+}
 
 /// <summary>The answer to a <see cref="TenantQuestion"/>.</summary>
 /// <param name="Status">200, 401 (credentials are missing, wrong or another tenant's) or 404 (no such tenant).</param>
@@ -33,6 +41,9 @@ public readonly record struct TenantAnswer(int Status, string Tenant, ITenantRig
 {
     public static readonly TenantAnswer Unauthorized = new(401, "", OpenRights.None);
     public static readonly TenantAnswer NotFound = new(404, "", OpenRights.None);
+
+    /// <summary>Tells the directory of another region where a forwarded request comes from; null if rights do not depend on that.</summary>
+    public string? Client { get; init; }
 }
 
 /// <summary>What a caller may do within its tenant.</summary>

@@ -18,8 +18,12 @@ internal static class ApplyCommand
         };
         var only = new Option<string?>("--tenant") { Description = "Only this tenant of the files, and no sign-in rules" };
         var yes = new Option<bool>("--yes") { Description = "Also if a tenant's first ACLs lock out connected applications" };
+        var withTopics = new Option<bool>("--with-topics")
+        {
+            Description = "For a tenants file of the schema registry: its users get their rights to subjects for the topics too",
+        };
         return new Command("apply", "Changes tenants and sign-in rules to match files. Sections that a file lacks stay as they are")
-            { path, only, dryRun, secrets, yes }
+            { path, only, dryRun, secrets, yes, withTopics }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var (tenants, mistakes, rules) = TenantFile.Read(parsed.GetValue(path)!);
@@ -30,6 +34,12 @@ internal static class ApplyCommand
                     {
                         throw new CliException($"the files have no tenant {name}", ExitCode.NotFound);
                     }
+                }
+
+                if (!parsed.GetValue(withTopics) && !parsed.GetValue(dryRun))
+                {
+                    var widened = tenants.Where(static tenant => tenant is { IsOfRegistry: true, Wish.Credentials: [_, ..] });
+                    mistakes = [.. mistakes, .. widened.Select(static tenant => tenant.Mistake("", RegistryTenantsFile.WidensAccess))];
                 }
 
                 var wishes = tenants.Select(static t => t.Wish).ToArray();

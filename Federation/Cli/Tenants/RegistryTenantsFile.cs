@@ -9,6 +9,11 @@ namespace Federation.Cli.Tenants;
 /// </summary>
 internal static class RegistryTenantsFile
 {
+    /// <summary>Why such a file is applied only on request.</summary>
+    public const string WidensAccess = "these users have rights only to schemas, but a credential's rights to a subject apply to its topic "
+        + "too: SUBJECT_WRITE would write records, and SUBJECT_DELETE would delete the topic. Keep the users in `registry.tenants`, "
+        + "or check the ACLs with --dry-run and add --with-topics";
+
     private const string Everything = "*";
     private static readonly string[] Suffixes = ["-key", "-value"];
 

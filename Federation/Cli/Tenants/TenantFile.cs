@@ -13,6 +13,9 @@ namespace Federation.Cli.Tenants;
 /// <param name="Lines">Line numbers by path. The control API uses the same paths in its problems.</param>
 internal sealed record DescribedTenant(string File, TenantWish Wish, IReadOnlyDictionary<string, int> Lines)
 {
+    /// <summary>Whether it is from a tenants file of the schema registry, whose users have no rights to topics so far.</summary>
+    public bool IsOfRegistry { get; init; }
+
     /// <summary>A mistake in one part of the file, with the line number of that part or of the nearest part around it.</summary>
     public FileMistake Mistake(string path, string message)
     {
@@ -131,7 +134,7 @@ internal sealed partial class TenantFile
                     {
                         if (IsNew(wish.Name, line))
                         {
-                            _tenants.Add(new(name, wish, new Dictionary<string, int> { [""] = line }));
+                            _tenants.Add(new(name, wish, new Dictionary<string, int> { [""] = line }) { IsOfRegistry = true });
                         }
                     }
                 }

@@ -8,5 +8,6 @@ public static class UnconfirmedAccess
 
     /// <summary>What that means for the operator.</summary>
     public static string Describe(string regions) =>
-        $"the change is stored, but {regions} did not confirm it. Clients there may keep their previous access until the change arrives. `fed status` shows what is unreachable";
+        $"the change is stored, but {regions} did not confirm it. Clients there may keep their previous access until the change arrives. "
+        + "To end it now, stop these processes, or close their ports to clients. `fed status` shows what is unreachable";
 }

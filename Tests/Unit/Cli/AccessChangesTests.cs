@@ -31,6 +31,7 @@ public sealed class AccessChangesTests
         var run = await api.FedAsync(command);
         Assert.Equal(8, run.Code);
         Assert.Contains("but us did not confirm it", run.Errors, StringComparison.Ordinal);
+        Assert.Contains("stop these processes", run.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -166,6 +166,12 @@ public sealed class SignInTests : IAsyncDisposable
             // Revoking the credential ends the connection of its certificate too.
             _view.Do(new FederationCommand.RevokeCredential("acme", "alice"));
             Assert.Equal(0, await stream.ReadAsync(new byte[1]).AsTask().WaitAsync(TimeSpan.FromSeconds(60)));
+            await Assert.ThrowsAnyAsync<IOException>(async () =>
+            {
+                await using var again = await ConnectAsync(pem);
+                await SendAsync(again, [0, 3, 0, 1, 0, 0, 0, 2, 0xff, 0xff, 0, 0, 0, 0]);
+                await ReceiveAsync(again);
+            });
         }
         finally
         {
@@ -359,22 +365,10 @@ public sealed class SignInTests : IAsyncDisposable
     public async Task A_client_signs_in_with_a_long_token_and_may_then_send_long_requests()
     {
         using var issuer = new TestIssuer("key");
-        await using var provider = await FakeService.StartAsync("provider");
-        provider.Handler = http => http.Response.WriteAsync(TestIssuer.KeySet(issuer.PublicKey));
-        await StartAsync(tokenKeys: provider.Url);
-        var handshake = new SaslHandshakeRequest { Mechanism = "OAUTHBEARER" };
-        await Wait.UntilAsync(async () =>
-        {
-            // The gateway closes connections until it has the keys.
-            await using var early = await ConnectAsync();
-            return await Record.ExceptionAsync(() => Door.CallAsync<SaslHandshakeResponse>(early, 1, handshake)) is null;
-        });
-
+        await using var provider = await StartWithTokensAsync(issuer);
         await using var client = await ConnectAsync();
-        await Door.CallAsync<SaslHandshakeResponse>(client, 1, handshake);
         var token = issuer.Token(DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 3600, $$"""{"groups":"{{new string('g', 300_000)}}"}""");
-        var answer = await Door.CallAsync<SaslAuthenticateResponse>(
-            client, 2, new SaslAuthenticateRequest { AuthBytes = Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {token}\u0001\u0001") });
+        var answer = await SignInWithTokenAsync(client, token);
         Assert.Equal((0, null), (answer.ErrorCode, answer.ErrorMessage));
         Assert.InRange(answer.SessionLifetimeMs, 1, 3_600_000);
 
@@ -383,6 +377,31 @@ public sealed class SignInTests : IAsyncDisposable
         {
             Acks = 1, TimeoutMs = 60_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = new(new byte[600_000]) }] }],
         });
+    }
+
+    [Fact]
+    public async Task An_ACL_or_a_suspension_shuts_out_a_token_that_has_not_expired()
+    {
+        using var issuer = new TestIssuer("key");
+        await using var provider = await StartWithTokensAsync(issuer);
+        var token = issuer.Token(DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 3600, """{"tenant":"acme","sub":"leaked"}""");
+        await using var client = await ConnectAsync();
+        Assert.Equal(0, (await SignInWithTokenAsync(client, token)).ErrorCode);
+        Acl allow = new(AclResource.Topic, "*", AclPattern.Literal, Acl.EveryUser, "*", AclOperation.All, AclPermission.Allow);
+        _view.Do(new FederationCommand.ChangeAcls("acme", [allow], []));
+        Assert.False(await IsDeniedAsync());
+        _view.Do(new FederationCommand.ChangeAcls("acme", [allow with { Principal = "User:leaked", Permission = AclPermission.Deny }], []));
+        await Wait.UntilAsync(IsDeniedAsync);
+
+        _view.Do(new FederationCommand.SuspendTenant("acme"));
+        await client.Ended.WaitAsync(TimeSpan.FromSeconds(60));
+        await using var again = await ConnectAsync();
+        var challenge = (await SignInWithTokenAsync(again, token)).AuthBytes;
+        Assert.Contains("invalid_token", Encoding.UTF8.GetString(challenge.Span), StringComparison.Ordinal);
+
+        async Task<bool> IsDeniedAsync() =>
+            (await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = [new() { Name = "t" }] }))
+            .Topics[0].ErrorCode == (short)ErrorCode.TopicAuthorizationFailed;
     }
 
     [Fact]
@@ -524,6 +543,13 @@ public sealed class SignInTests : IAsyncDisposable
         return await Door.CallAsync<SaslAuthenticateResponse>(client, version, new SaslAuthenticateRequest { AuthBytes = Encoding.UTF8.GetBytes($"\0{user}\0{password}") });
     }
 
+    private static async Task<SaslAuthenticateResponse> SignInWithTokenAsync(FrameClient client, string token)
+    {
+        await Door.CallAsync<SaslHandshakeResponse>(client, 1, new SaslHandshakeRequest { Mechanism = "OAUTHBEARER" });
+        return await Door.CallAsync<SaslAuthenticateResponse>(
+            client, 2, new SaslAuthenticateRequest { AuthBytes = Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {token}\u0001\u0001") });
+    }
+
     private static async Task SendAsync(Stream stream, byte[] frame) => await stream.WriteAsync((byte[])[0, 0, (byte)(frame.Length >> 8), (byte)frame.Length, .. frame]);
 
     private static async Task<byte[]> ReceiveAsync(Stream stream)
@@ -537,6 +563,22 @@ public sealed class SignInTests : IAsyncDisposable
     }
 
     private Task<FrameClient> ConnectAsync() => FrameClient.ConnectAsync("127.0.0.1", _node.EndPoint.Port, "test");
+
+    /// <summary>Returns the service that publishes the issuer's key.</summary>
+    private async Task<FakeService> StartWithTokensAsync(TestIssuer issuer)
+    {
+        var provider = await FakeService.StartAsync("provider");
+        provider.Handler = http => http.Response.WriteAsync(TestIssuer.KeySet(issuer.PublicKey));
+        await StartAsync(tokenKeys: provider.Url);
+        var handshake = new SaslHandshakeRequest { Mechanism = "OAUTHBEARER" };
+        await Wait.UntilAsync(async () =>
+        {
+            // The gateway closes connections until it has the keys.
+            await using var early = await ConnectAsync();
+            return await Record.ExceptionAsync(() => Door.CallAsync<SaslHandshakeResponse>(early, 1, handshake)) is null;
+        });
+        return provider;
+    }
 
     private async Task StartAsync(
         TimeSpan? signInTimeout = null, TimeSpan maxSession = default, SignInListener? listener = null, IQuotaGate? quotas = null, Uri? tokenKeys = null, Clock? clock = null)

@@ -518,6 +518,9 @@ public static class Limits
     /// <summary>Sign-ins of one person. Another one ends the oldest.</summary>
     public const int MaxSignInsOfPerson = 10;
 
+    /// <summary>Sign-outs from the console with the token of one operator, within twelve hours.</summary>
+    public const int MaxSignOutsOfOperator = 1_000;
+
     /// <summary>The claims that one sign-in stores in the ledger.</summary>
     public const int MaxSignInClaimChars = 128 * 1024;
 

@@ -103,7 +103,7 @@ public sealed partial class ConsoleSite(ConsoleOptions options)
             return typeof(SignedInPage);
         }
 
-        if (!await visit.IdentifyAsync(visit.Cookies.Token).ConfigureAwait(false))
+        if (!await visit.IdentifyAsync(visit.Cookies.Token, visit.Cookies.Session).ConfigureAwait(false))
         {
             return Redirect(response, Address.Of($"/console/sign-in?next={visit.Here}"));
         }

@@ -28,6 +28,9 @@ internal sealed class CookieSeal(ReadOnlySpan<byte> secret, TimeProvider time)
         return Base64Url.EncodeToString(bytes);
     }
 
+    /// <summary>The id of a value that opens: its nonce, which is the same however the value is spelled.</summary>
+    public static string IdOf(string value) => Convert.ToHexStringLower(Base64Url.DecodeFromChars(value).AsSpan(0, NonceBytes));
+
     /// <summary>Returns null if the value is missing, changed or expired.</summary>
     public string? Open(string? value, string purpose)
     {

@@ -46,15 +46,19 @@ internal static class ProviderSignIn
         return Address.Of($"/console/signed-in?next={pending.Next}");
     }
 
-    /// <summary>The browser forgets its token in any case.</summary>
+    /// <summary>The browser forgets its token in any case. The control API makes sure that a copy of the cookie is useless.</summary>
     public static async Task<string> SignOutAsync(Visit visit)
     {
         visit.Cookies.RemoveAll();
         try
         {
-            if (visit.Cookies.Token is { } token && token.StartsWith(SignOnResult.TokenPrefix, StringComparison.Ordinal))
+            if (visit.Cookies.Token is { } token)
             {
-                await (visit.Api with { Authorization = $"Bearer {token}" }).SendAsync(SignOnCalls.SignOut()).ConfigureAwait(false);
+                var api = visit.Api with { Authorization = $"Bearer {token}", Session = visit.Cookies.Session };
+                if (await api.SendAsync(SignOnCalls.SignOut()).ConfigureAwait(false) is { IsComplete: false } answer)
+                {
+                    throw new ApiException(StatusCodes.Status503ServiceUnavailable, string.Join(". ", answer.Notes));
+                }
             }
         }
         catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound)
@@ -63,7 +67,7 @@ internal static class ProviderSignIn
         }
         catch (ApiException e)
         {
-            throw new ApiException(e.Status, $"this browser is signed out, but the sign-in could not be ended: {e.Message}");
+            throw new ApiException(e.Status, $"this browser is signed out, but the sign-in could not be ended everywhere: {e.Message}");
         }
 
         return ConsoleSite.SignInPath;

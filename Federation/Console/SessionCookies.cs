@@ -14,8 +14,6 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
     private const int MaxTokenChars = 2048;
     private const int MaxPasses = 8;
 
-    private static readonly TimeSpan SessionLifetime = TimeSpan.FromHours(12);
-
     /// <summary>A pass is dropped this long before it expires, so that it does not expire during a request.</summary>
     private static readonly TimeSpan PassMargin = TimeSpan.FromMinutes(1);
 
@@ -26,6 +24,9 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
     /// <summary>Null if the user has not signed in.</summary>
     public string? Token => seal.Open(context.Request.Cookies[TokenName], TokenName);
 
+    /// <summary>The id of the <see cref="ConsoleSession"/>; null if the user has not signed in.</summary>
+    public string? Session => Token is null ? null : CookieSeal.IdOf(context.Request.Cookies[TokenName]!);
+
     private IEnumerable<string> PassNames => context.Request.Cookies.Keys.Where(static name => name.StartsWith(PassPrefix, StringComparison.Ordinal));
 
     /// <summary>Whether a text can be a token: it has to fit into a cookie, and into an HTTP header.</summary>
@@ -35,7 +36,8 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
     public void KeepToken(string token, DateTimeOffset? expires = null)
     {
         Remove(PassNames);
-        context.Response.Cookies.Append(TokenName, seal.Seal(token, TokenName, expires ?? time.GetUtcNow() + SessionLifetime), Options());
+        var value = seal.Seal(token, TokenName, expires ?? time.GetUtcNow() + ConsoleSession.Lifetime);
+        context.Response.Cookies.Append(TokenName, value, Options());
     }
 
     /// <summary>Unlike the others, this cookie has to arrive with a redirect from another site.</summary>
@@ -65,7 +67,9 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
 
     public void KeepPass(OperatorResource user, RecordPassResource pass)
     {
-        var (name, expires) = (PassPrefix + pass.Tenant, pass.Expires - PassMargin);
+        // A pass that ends with the identity provider's token can be shorter than the margin.
+        var margin = TimeSpan.FromTicks(Math.Min(PassMargin.Ticks, (pass.Expires - time.GetUtcNow()).Ticks / 2));
+        var (name, expires) = (PassPrefix + pass.Tenant, pass.Expires - margin);
         Remove(PassNames.Where(other => other != name).SkipLast(MaxPasses - 1));
         context.Response.Cookies.Append(name, seal.Seal(pass.Authorization, PurposeOf(user, pass.Tenant), expires), Options(expires - time.GetUtcNow()));
     }

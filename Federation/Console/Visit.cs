@@ -88,9 +88,10 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
 
     /// <summary>Asks the control API who the user is. Returns false if the user has to sign in.</summary>
     /// <param name="token">Null if the user has none. A certificate may be enough, or the region may ask for nothing.</param>
-    public async Task<bool> IdentifyAsync(string? token)
+    /// <param name="session">See <see cref="ApiClient.Session"/>.</param>
+    public async Task<bool> IdentifyAsync(string? token, string? session = null)
     {
-        Api = Api with { Authorization = token is null ? null : $"Bearer {token}" };
+        Api = Api with { Authorization = token is null ? null : $"Bearer {token}", Session = session };
         try
         {
             User = await Api.GetAsync(AccessCalls.WhoAmI()).ConfigureAwait(false);

@@ -34,6 +34,9 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
 
     public static readonly JsonSerializerOptions KafkaNames = new(ControlNames) { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
+    /// <summary>The id of the browser's <see cref="ConsoleSession"/>; null if the token is not from its cookie.</summary>
+    public string? Session { get; init; }
+
     public async Task<Answer<T>> SendAsync<T>(ControlCall<T> call) => call.Problem is { } problem
         ? throw ApiException.Invalid(problem)
         : await SendAsync<T>(call.Method.Method, call.Target, call.Body, ControlNames).ConfigureAwait(false);
@@ -102,6 +105,7 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
         var inner = new InnerRequest(Browser, method, target, json, ended.Token);
         var response = inner.Context.Response;
         inner.Context.Request.Headers.Authorization = Authorization;
+        inner.Context.Request.Headers[ConsoleSession.Header] = Session;
         try
         {
             var body = await inner.SendAsync(Options.Apis).ConfigureAwait(false);

@@ -6,6 +6,7 @@ using Federation.Core.Tenancy.Authentication;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Protocol.Contracts.Control;
 
 namespace Federation.Control.Access;
 
@@ -167,6 +168,11 @@ internal sealed class OperatorCheck(RegionHttpOptions options, SingleSignOn sign
         {
             var fingerprint = CertificatePass.Read(options.Secret.Span, context.Request.Headers.Authorization.ToString());
             return OfFile(fingerprint is null ? null : file.FindCertificate(fingerprint));
+        }
+
+        if (options.Control.Tenants.Ledger.Image.EndedSessions.ContainsKey(context.Request.Headers[ConsoleSession.Header].ToString()))
+        {
+            return (null, null, RefusedException.Unauthorized("this session was ended; sign in again"));
         }
 
         if (file.Find(token) is { } listed)

@@ -38,6 +38,7 @@ internal static class ControlEntry
         ("grantEnded", typeof(FederationRecord.GrantEnded)),
         ("signInRulesChanged", typeof(FederationRecord.SignInRulesChanged)),
         ("signInsChanged", typeof(FederationRecord.SignInsChanged)),
+        ("sessionEnded", typeof(FederationRecord.SessionEnded)),
         ("quotaChanged", typeof(FederationRecord.QuotaChanged)),
         ("settingsChanged", typeof(FederationRecord.SettingsChanged)),
         ("onboardingStarted", typeof(FederationRecord.OnboardingStarted)),
@@ -161,6 +162,7 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.GrantEnded))]
 [JsonSerializable(typeof(FederationRecord.SignInRulesChanged))]
 [JsonSerializable(typeof(FederationRecord.SignInsChanged))]
+[JsonSerializable(typeof(FederationRecord.SessionEnded))]
 [JsonSerializable(typeof(FederationRecord.QuotaChanged))]
 [JsonSerializable(typeof(FederationRecord.SettingsChanged))]
 [JsonSerializable(typeof(FederationRecord.OnboardingStarted))]

@@ -18,7 +18,7 @@ internal sealed class SignInEndpoints(RegionHttpOptions options, SingleSignOn si
     private FederationImage Image => options.Control.Tenants.Ledger.Image;
 
     private IEnumerable<OperatorSignIn> Current =>
-        Image.SignIns.Values.Where(signIn => signIn.ExpiresMs > options.Clock.WallMs).OrderByDescending(static signIn => signIn.BegunMs);
+        Image.SignIns.Values.Where(signIn => signIn.EndsMs > options.Clock.WallMs).OrderByDescending(static signIn => signIn.BegunMs);
 
     public void Map(WebApplication app)
     {
@@ -52,8 +52,8 @@ internal sealed class SignInEndpoints(RegionHttpOptions options, SingleSignOn si
     private async Task<IResult> FinishAsync(HttpRequest request, string provider, SignOnFinishBody body, CancellationToken cancel)
     {
         var flow = signOn.FlowOf(provider, body.Flow, body.Port);
-        var (person, wait) = await flow.FinishAsync(body, signOn.ClaimsWantedOf(provider), cancel).ConfigureAwait(false);
-        if (person is null)
+        var (proof, wait) = await flow.FinishAsync(body, signOn.ClaimsWantedOf(provider), cancel).ConfigureAwait(false);
+        if (proof is null)
         {
             return Results.Json(new SignOnResult { Wait = wait }, SignOnJson.Default.SignOnResult);
         }
@@ -61,8 +61,8 @@ internal sealed class SignInEndpoints(RegionHttpOptions options, SingleSignOn si
         try
         {
             var client = body.Flow == SignOnFlows.Console ? "console" : "fed";
-            var (signIn, token) = await signOn.BeginAsync(person, client, cancel).ConfigureAwait(false);
-            _audit.NoteSignIn(request, person, signIn.Id, StatusCodes.Status200OK);
+            var (signIn, token) = await signOn.BeginAsync(proof, client, cancel).ConfigureAwait(false);
+            _audit.NoteSignIn(request, proof.Person, signIn.Id, StatusCodes.Status200OK);
 
             // The next request may reach another machine.
             await options.Control.Access.UnconfirmedAsync(cancel).ConfigureAwait(false);
@@ -70,14 +70,21 @@ internal sealed class SignInEndpoints(RegionHttpOptions options, SingleSignOn si
         }
         catch (RefusedException e)
         {
-            _audit.NoteSignIn(request, person, signIn: null, e.Refusal.Status);
+            _audit.NoteSignIn(request, proof.Person, signIn: null, e.Refusal.Status);
             throw;
         }
     }
 
     private async Task<IResult> SignOutAsync(HttpRequest request, CancellationToken cancel)
     {
-        if (signOn.SignInOf(OperatorCheck.BearerOf(request) ?? "") is not { } signIn)
+        var token = OperatorCheck.BearerOf(request) ?? "";
+        var isOfSignIn = token.StartsWith(SignOnResult.TokenPrefix, StringComparison.Ordinal);
+        if (!isOfSignIn && request.Headers[ConsoleSession.Header] is [{ } session])
+        {
+            return await EndSessionAsync(token, session, cancel).ConfigureAwait(false);
+        }
+
+        if (signOn.SignInOf(token) is not { } signIn)
         {
             throw options.Control.Tenants.Ledger.Trouble is null
                 ? RefusedException.NotFound("the request has no token of a sign-in that still exists")
@@ -87,6 +94,28 @@ internal sealed class SignInEndpoints(RegionHttpOptions options, SingleSignOn si
         var result = await EndAsync([signIn], cancel).ConfigureAwait(false);
         _audit.NoteSignIn(request, signIn.Identity, signIn.Id, StatusCodes.Status200OK);
         return result;
+    }
+
+    /// <summary>The token of an operator or a pipeline stays valid, but no longer in this session of the console.</summary>
+    private async Task<IResult> EndSessionAsync(string token, string id, CancellationToken cancel)
+    {
+        var name = options.Operators?.Find(token)?.Name
+            ?? (await signOn.FindAsync(token, cancel).ConfigureAwait(false))?.Identity.OperatorName
+            ?? throw RefusedException.NotFound("no operator has this token");
+        if (id.Length != ConsoleSession.IdChars || !id.All(char.IsAsciiHexDigit))
+        {
+            throw RefusedException.Invalid($"the header {ConsoleSession.Header} has {ConsoleSession.IdChars} hexadecimal digits");
+        }
+
+        var ledger = options.Control.Tenants.Ledger;
+        if (!ledger.HasSafeDefaults)
+        {
+            throw RefusedException.Unavailable("that needs the new feature level; until the upgrade is complete, only a new token ends it");
+        }
+
+        var session = new EndedSession(id, name, options.Clock.WallMs + (long)ConsoleSession.Lifetime.TotalMilliseconds);
+        var reply = await ledger.ExecuteAsync(new FederationCommand.EndSession(session), cancel).ConfigureAwait(false);
+        return reply.Error == FederationError.None ? Show([], page: null) : throw RefusedException.Of(reply);
     }
 
     /// <summary>The sign-in with an id, or all of a person, also those under an earlier name.</summary>
@@ -110,5 +139,5 @@ internal sealed class SignInEndpoints(RegionHttpOptions options, SingleSignOn si
 
     private SignInResource Describe(OperatorSignIn signIn) => new(
         signIn.Id, signIn.Identity.OperatorName, signIn.Identity.Subject, signIn.Client, new GrantedRoles(Image, signIn.Identity).Rules,
-        DateTimeOffset.FromUnixTimeMilliseconds(signIn.BegunMs), DateTimeOffset.FromUnixTimeMilliseconds(signIn.ExpiresMs));
+        DateTimeOffset.FromUnixTimeMilliseconds(signIn.BegunMs), DateTimeOffset.FromUnixTimeMilliseconds(signIn.EndsMs));
 }

@@ -72,7 +72,7 @@ internal sealed class SignInFlow
 
     /// <summary>Returns the person, or else the provider's code that tells a device to wait.</summary>
     /// <param name="wanted">The names of the claims that rules use.</param>
-    public async Task<(ProvenIdentity? Person, string? Wait)> FinishAsync(
+    public async Task<(ProviderProof? Proof, string? Wait)> FinishAsync(
         SignOnFinishBody body, IReadOnlySet<string> wanted, CancellationToken cancel)
     {
         if (string.IsNullOrWhiteSpace(body.Secret) || (_redirect is not null && string.IsNullOrWhiteSpace(body.Code)))
@@ -88,9 +88,33 @@ internal sealed class SignInFlow
         }
 
         Check(answer, "the code, which works only once and for a short time");
+        var nonce = _redirect is null ? null : NonceOf(body.Secret);
+        return (await ProofInAsync(answer, routes, nonce, wanted, cancel).ConfigureAwait(false), null);
+    }
+
+    /// <summary>Asks the provider for the person again, with the present claims.</summary>
+    public async Task<ProviderProof> RenewAsync(string refreshToken, IReadOnlySet<string> wanted, CancellationToken cancel)
+    {
+        var routes = await _provider.RoutesAsync(cancel).ConfigureAwait(false);
+        var address = routes.TokenEndpoint ?? throw Lacks("token_endpoint");
+        using var request = Authenticate(new RefreshTokenRequest { Address = address, RefreshToken = refreshToken }, routes);
+        var answer = await _provider.Http.RequestRefreshTokenAsync(request, cancel).ConfigureAwait(false);
+        Check(answer, "the refresh token");
+        return await ProofInAsync(answer, routes, nonce: null, wanted, cancel).ConfigureAwait(false);
+    }
+
+    private static string HashOf(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+
+    /// <summary>It follows from the verifier, so a stolen code is useless even at a provider that ignores PKCE.</summary>
+    private static string NonceOf(string verifier) => HashOf($"nonce {verifier}");
+
+    /// <param name="nonce">Null if the request had none.</param>
+    private async Task<ProviderProof> ProofInAsync(
+        TokenResponse answer, DiscoveryDocumentResponse routes, string? nonce, IReadOnlySet<string> wanted, CancellationToken cancel)
+    {
         var token = answer.IdentityToken ?? throw Lacks("ID token in its answer");
-        var (claims, _) = await _provider.VerifyAsync(token, _client.Id, cancel).ConfigureAwait(false);
-        if (_redirect is not null && TokenClaims.Find(claims, "nonce") != NonceOf(body.Secret))
+        var (claims, expiresMs) = await _provider.VerifyAsync(token, _client.Id, cancel).ConfigureAwait(false);
+        if (nonce is not null && TokenClaims.Find(claims, "nonce") != nonce)
         {
             throw RefusedException.Unauthorized("the token belongs to another sign-in: its nonce differs");
         }
@@ -106,13 +130,8 @@ internal sealed class SignInFlow
             claims.AddRange(await FurtherClaimsAsync(address, access, claims, cancel).ConfigureAwait(false));
         }
 
-        return (_provider.IdentityOf(claims), null);
+        return new(_provider.IdentityOf(claims), expiresMs, answer.RefreshToken is { Length: > 0 } refresh ? refresh : null);
     }
-
-    private static string HashOf(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
-
-    /// <summary>It follows from the verifier, so a stolen code is useless even at a provider that ignores PKCE.</summary>
-    private static string NonceOf(string verifier) => HashOf($"nonce {verifier}");
 
     private async Task<TokenResponse> RedeemAsync(DiscoveryDocumentResponse routes, string secret, string? code, CancellationToken cancel)
     {

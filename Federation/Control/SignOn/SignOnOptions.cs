@@ -3,13 +3,11 @@ namespace Federation.Control.SignOn;
 /// <summary>The settings below `control.sign-on`.</summary>
 internal sealed record SignOnOptions(IReadOnlyList<ProviderOptions> Providers)
 {
-    public static readonly TimeSpan DefaultLifetime = TimeSpan.FromHours(12);
-
     /// <summary>The region's HTTP address as browsers see it; null for the one that this process advertises.</summary>
     public Uri? ConsoleUrl { get; init; }
 
-    /// <summary>How long a sign-in lasts. The provider is not asked again during that time.</summary>
-    public TimeSpan Lifetime { get; init; } = DefaultLifetime;
+    /// <summary>How long a sign-in lasts without asking the provider again; null for as long as the provider's token.</summary>
+    public TimeSpan? Lifetime { get; init; }
 }
 
 /// <summary>An identity provider. One for people has a <see cref="Client"/>, and one for pipelines an <see cref="Audience"/>.</summary>

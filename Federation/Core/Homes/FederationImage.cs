@@ -61,6 +61,10 @@ public sealed record FederationImage
     public ImmutableSortedDictionary<string, SignOn.OperatorSignIn> SignIns { get; init; } =
         ImmutableSortedDictionary.Create<string, SignOn.OperatorSignIn>(StringComparer.Ordinal);
 
+    /// <summary>The console's sessions whose cookies are refused, by id. Expired ones stay until the next one ends.</summary>
+    public ImmutableSortedDictionary<string, SignOn.EndedSession> EndedSessions { get; init; } =
+        ImmutableSortedDictionary.Create<string, SignOn.EndedSession>(StringComparer.Ordinal);
+
     /// <summary>
     /// The last days on which tenants were used, in days since the Unix epoch: by tenant/<see cref="UseKind"/>, then by principal or consumer group. They change daily, so
     /// they are not in <see cref="Tenants"/>, whose changes make gateways check all connections.

@@ -42,30 +42,23 @@ internal static class SignOnDecisions
         return record.Set.Count + record.Removed.Count == 0 ? Done() : Done(record);
     }
 
-    /// <summary>A new sign-in also removes the expired ones, and the person's oldest if there are too many.</summary>
-    public static Decision Decide(FederationImage image, FederationCommand.BeginSignIn begin, Now now)
+    public static Decision Decide(FederationImage image, FederationCommand.BeginSignIn begin, Now now) =>
+        image.SignIns.ContainsKey(begin.SignIn.Id) ? Done() : Store(image, begin.SignIn, now);
+
+    public static Decision Decide(FederationImage image, FederationCommand.RenewSignIn renew, Now now) =>
+        image.SignIns.ContainsKey(renew.SignIn.Id) ? Store(image, renew.SignIn, now) : Refuse(FederationError.NotFound, "it was ended");
+
+    public static Decision Decide(FederationImage image, FederationCommand.EndSession end, Now now)
     {
-        var identity = begin.SignIn.Identity;
-        if (image.SignIns.ContainsKey(begin.SignIn.Id))
+        if (image.EndedSessions.ContainsKey(end.Session.Id))
         {
             return Done();
         }
 
-        if (identity.ClaimChars > Limits.MaxSignInClaimChars)
-        {
-            return Refuse(
-                FederationError.Invalid,
-                $"the claims have more than {Limits.MaxSignInClaimChars} characters; let the provider send only the groups that rules use");
-        }
-
-        var isExpired = image.SignIns.Values.ToLookup(other => other.ExpiresMs <= now.WallMs);
-        var oldest = isExpired[false].Where(other => other.Identity.IsSameAs(identity))
-            .OrderByDescending(static other => other.BegunMs).Skip(Limits.MaxSignInsOfPerson - 1);
-        var record = new FederationRecord.SignInsChanged([begin.SignIn], [.. isExpired[true].Concat(oldest).Select(static old => old.Id)]);
-        var after = Apply(image, record).SignIns;
-        return after.Count > Limits.MaxSignIns || after.Values.Sum(static one => one.Identity.ClaimChars) > Limits.MaxStoredClaimChars
-            ? Refuse(FederationError.Conflict, "the federation has no room for more sign-ins; an admin can end some: `fed sign-in end`")
-            : Done(record);
+        var isExpired = image.EndedSessions.Values.ToLookup(other => other.UntilMs <= now.WallMs);
+        return isExpired[false].Count(other => other.Operator == end.Session.Operator) >= Limits.MaxSignOutsOfOperator
+            ? Refuse(FederationError.Conflict, $"{end.Session.Operator} has signed out too often; a new token ends all of its sessions")
+            : Done(new FederationRecord.SessionEnded(end.Session, [.. isExpired[true].Select(static old => old.Id)]));
     }
 
     public static Decision Decide(FederationImage image, FederationCommand.EndSignIns end) =>
@@ -81,6 +74,9 @@ internal static class SignOnDecisions
         SignIns = image.SignIns.RemoveRange(changed.Ended).SetItems(changed.Begun.ToDictionary(static signIn => signIn.Id)),
     };
 
+    public static FederationImage Apply(FederationImage image, FederationRecord.SessionEnded ended) =>
+        image with { EndedSessions = image.EndedSessions.RemoveRange(ended.Expired).SetItem(ended.Session.Id, ended.Session) };
+
     /// <summary>The rules without a deleted tenant, so that its people get no role in the next tenant with that name.</summary>
     public static ImmutableSortedDictionary<string, SignInRule> RulesWithout(FederationImage image, string tenant)
     {
@@ -88,6 +84,26 @@ internal static class SignOnDecisions
         return image.SignInRules.Values.Where(rule => rule.Tenants.Intersect(written).Any())
             .Select(rule => rule with { Tenants = [.. rule.Tenants.Except(written)] })
             .Aggregate(image.SignInRules, (all, rule) => rule.Tenants.Count == 0 ? all.Remove(rule.Name) : all.SetItem(rule.Name, rule));
+    }
+
+    /// <summary>Storing a sign-in also removes the expired ones, and the person's oldest if there are too many.</summary>
+    private static Decision Store(FederationImage image, OperatorSignIn signIn, Now now)
+    {
+        if (signIn.StoredChars > Limits.MaxSignInClaimChars)
+        {
+            return Refuse(
+                FederationError.Invalid,
+                $"the claims have more than {Limits.MaxSignInClaimChars} characters; let the provider send only the groups that rules use");
+        }
+
+        var isExpired = image.SignIns.Remove(signIn.Id).Values.ToLookup(other => other.EndsMs <= now.WallMs);
+        var oldest = isExpired[false].Where(other => other.Identity.IsSameAs(signIn.Identity))
+            .OrderByDescending(static other => other.BegunMs).Skip(Limits.MaxSignInsOfPerson - 1);
+        var record = new FederationRecord.SignInsChanged([signIn], [.. isExpired[true].Concat(oldest).Select(static old => old.Id)]);
+        var after = Apply(image, record).SignIns;
+        return after.Count > Limits.MaxSignIns || after.Values.Sum(static one => one.StoredChars) > Limits.MaxStoredClaimChars
+            ? Refuse(FederationError.Conflict, "the federation has no room for more sign-ins; an admin can end some: `fed sign-in end`")
+            : Done(record);
     }
 
     private static Decision Done(params FederationRecord[] records) => new(records, new(FederationError.None));

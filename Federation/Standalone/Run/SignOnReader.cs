@@ -36,7 +36,7 @@ internal static class SignOnReader
             }
         }
 
-        var lifetime = section.Text("lifetime") is null ? SignOnOptions.DefaultLifetime : section.Seconds("lifetime");
+        TimeSpan? lifetime = section.Text("lifetime") is null ? null : section.Seconds("lifetime");
         if (lifetime < MinLifetime || lifetime > MaxLifetime)
         {
             section.Mistake("lifetime", "takes a duration from 5m to 30d");

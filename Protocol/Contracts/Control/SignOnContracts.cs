@@ -16,6 +16,19 @@ public static class SignOnFlows
     public const string Device = "device";
 }
 
+/// <summary>The time for which the console keeps a token in a browser. `POST /v1/sign-out` ends it, and the token stays valid.</summary>
+public static class ConsoleSession
+{
+    /// <summary>The header with the session's id.</summary>
+    public const string Header = "Federation-Session";
+
+    /// <summary>The length of an id, which is hexadecimal.</summary>
+    public const int IdChars = 24;
+
+    /// <summary>No session with an operator's token lasts longer.</summary>
+    public static readonly TimeSpan Lifetime = TimeSpan.FromHours(12);
+}
+
 /// <summary>Answer of `GET /v1/sign-on`.</summary>
 /// <param name="Providers">The identity providers at which people sign in.</param>
 /// <param name="ConsoleUrl">The region's address to which they redirect browsers.</param>

@@ -26,6 +26,9 @@ internal sealed class FakeProvider : IAsyncDisposable
     /// <summary>Null: the userinfo_endpoint refuses the access token.</summary>
     public object? UserInfo { get; set; }
 
+    /// <summary>The refresh token in its answers, which it treats as a code; null for none.</summary>
+    public string? RefreshToken { get; set; }
+
     public int Requests => _service.Requests.Count;
 
     public SignOnOptions Options =>
@@ -62,13 +65,13 @@ internal sealed class FakeProvider : IAsyncDisposable
         }
 
         var form = System.Web.HttpUtility.ParseQueryString(_service.Requests.Last().Body);
-        var (code, point) = (form["code"] ?? form["device_code"] ?? "", Key.ExportParameters(false).Q);
+        var (code, point) = (form["code"] ?? form["device_code"] ?? form["refresh_token"] ?? "", Key.ExportParameters(false).Q);
         var key = new { kty = "EC", crv = "P-256", x = Base64Url.EncodeToString(point.X), y = Base64Url.EncodeToString(point.Y) };
         (int Status, object? Body) answer = http.Request.Path.Value switch
         {
             "/keys" => (200, new { keys = new[] { key } }),
             "/token" => code.Contains('.', StringComparison.Ordinal)
-                ? (200, (object)new { id_token = code, access_token = "opaque" })
+                ? (200, (object)new { id_token = code, access_token = "opaque", refresh_token = RefreshToken })
                 : (400, new { error = code }),
             "/device" => (200, new { device_code = "device", user_code = "ABCD", verification_url = $"{Issuer}confirm" }),
             "/me" => (UserInfo is null ? 401 : 200, UserInfo ?? new { }),

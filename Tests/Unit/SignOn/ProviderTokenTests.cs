@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Web;
 using Federation.Control.Groups;
 using Federation.Control.SignOn;
@@ -18,19 +19,20 @@ public sealed class ProviderTokenTests : IAsyncLifetime
     private readonly FakeTimeProvider _time = new();
     private FakeProvider _provider = null!;
     private SingleSignOn _signOn = null!;
+    private MemoryLedger _ledger = null!;
 
     public async ValueTask InitializeAsync()
     {
         var clock = new Clock(_time);
-        var ledger = new MemoryLedger(clock);
+        _ledger = new(clock);
         SignInRule[] rules =
         [
             new("team", "company", ["groups=team"], true, false, ["acme"]), new("boss", "company", ["email=b@x.example"], true, true, []),
             new("deploy", "ci", ["sub=repo:acme/infra:*"], true, true, []), new("loose", "ci", ["ref=main"], true, true, []),
         ];
-        ledger.Execute(new FederationCommand.ChangeSignInRules(rules, []));
+        _ledger.Execute(new FederationCommand.ChangeSignInRules(rules, []));
         _provider = await FakeProvider.StartAsync();
-        _signOn = new(_provider.Options, ledger, clock, NullLogger.Instance);
+        _signOn = new(_provider.Options, _ledger, clock, NullLogger.Instance);
     }
 
     public ValueTask DisposeAsync()
@@ -122,15 +124,78 @@ public sealed class ProviderTokenTests : IAsyncLifetime
         await IsRefusedAsync(FindAsync(token), 401, "has expired");
     }
 
+    [Fact]
+    public async Task A_sign_in_ends_with_the_providers_token()
+    {
+        var token = await SignInAsync(TeamUntil(minutes: 10));
+        _time.Advance(TimeSpan.FromMinutes(9));
+        Assert.NotNull(await FindAsync(token));
+        _time.Advance(TimeSpan.FromMinutes(6));
+        await IsRefusedAsync(FindAsync(token), 401, "has expired");
+    }
+
+    [Fact]
+    public async Task A_lifetime_in_the_settings_lasts_without_the_provider()
+    {
+        _signOn.Dispose();
+        _signOn = new(_provider.Options with { Lifetime = TimeSpan.FromHours(2) }, _ledger, new(_time), NullLogger.Instance);
+        var token = await SignInAsync(TeamUntil(minutes: 10));
+        _time.Advance(TimeSpan.FromHours(1));
+        Assert.NotNull(await FindAsync(token));
+        _time.Advance(TimeSpan.FromHours(1));
+        await IsRefusedAsync(FindAsync(token), 401, "has expired");
+    }
+
+    [Fact]
+    public async Task A_sign_in_is_renewed_until_the_provider_refuses()
+    {
+        var refresh = _provider.RefreshToken = _provider.Token(TeamUntil(minutes: 30));
+        var token = await SignInAsync(TeamUntil(minutes: 10));
+        Assert.DoesNotContain(refresh, JsonSerializer.Serialize(_ledger.Image.SignIns), StringComparison.Ordinal);
+
+        // The provider replaces the refresh token, so requests at the same time must not use it twice.
+        _provider.RefreshToken = "invalid_grant";
+        _time.Advance(TimeSpan.FromMinutes(20));
+        Assert.All(await Task.WhenAll(FindAsync(token), FindAsync(token)), Assert.NotNull);
+        _time.Advance(TimeSpan.FromMinutes(20));
+        await IsRefusedAsync(FindAsync(token), 401, "invalid_grant");
+    }
+
+    [Theory]
+    [InlineData("'groups':'other'", 20, "no rule")]
+    [InlineData("'groups':'team','sub':'18'", 20, "another person")]
+    [InlineData("'groups':'team'", 12 * 60, "has expired")]
+    public async Task A_renewal_needs_the_same_person_with_a_role_within_twelve_hours(string claims, int minutes, string reason)
+    {
+        _provider.RefreshToken = _provider.Token(claims);
+        var token = await SignInAsync(TeamUntil(minutes: 10));
+        _time.Advance(TimeSpan.FromMinutes(minutes));
+        await IsRefusedAsync(FindAsync(token), 401, reason);
+    }
+
+    [Fact]
+    public async Task A_renewal_can_be_repeated_when_the_provider_is_back()
+    {
+        _provider.RefreshToken = _provider.Token("'groups':'team'");
+        var token = await SignInAsync(TeamUntil(minutes: 10));
+        _time.Advance(TimeSpan.FromMinutes(20));
+        _provider.IsDown = true;
+        await IsRefusedAsync(FindAsync(token), 401, "tokens still work");
+        _provider.IsDown = false;
+        Assert.NotNull(await FindAsync(token));
+    }
+
     private static async Task IsRefusedAsync(Task attempt, int status, string reason)
     {
         var refusal = (await Assert.ThrowsAsync<RefusedException>(() => attempt)).Refusal;
         Assert.True(refusal.Status == status && refusal.Message.Contains(reason, StringComparison.Ordinal), $"{refusal}");
     }
 
+    private string TeamUntil(int minutes) => $"'groups':'team','exp':{_time.GetUtcNow().AddMinutes(minutes).ToUnixTimeSeconds()}";
+
     private Task<SignedOnOperator?> FindAsync(string token) => _signOn.FindAsync(token, CancellationToken.None);
 
-    private Task<(ProvenIdentity? Person, string? Wait)> FinishAsync(string flow, string code, string? secret = null) => _signOn
+    private Task<(ProviderProof? Proof, string? Wait)> FinishAsync(string flow, string code, string? secret = null) => _signOn
         .FlowOf("company", flow, null).FinishAsync(new(flow, secret ?? code, code), _signOn.ClaimsWantedOf("company"), default);
 
     private async Task<string> SignInAsync(string claims)

@@ -121,6 +121,29 @@ public sealed class SignOnLedgerTests
 
     private FederationReply Set(params SignInRule[] rules) => _ledger.Execute(new FederationCommand.ChangeSignInRules(rules, []));
 
+    [Fact]
+    public void A_renewal_does_not_bring_back_an_ended_sign_in()
+    {
+        Begin("id", "alice");
+        var renewed = _ledger.Image.SignIns["id"] with { Renewal = new("sealed", long.MaxValue) };
+        _ledger.Execute(new FederationCommand.EndSignIns(["id"]));
+        Assert.Equal(FederationError.NotFound, _ledger.Execute(new FederationCommand.RenewSignIn(renewed)).Error);
+        Assert.Empty(_ledger.Image.SignIns);
+    }
+
+    [Fact]
+    public void Ended_sessions_are_kept_until_they_expire_and_limited_for_each_operator()
+    {
+        End("expired", "alice", untilMs: 0);
+        var ids = Enumerable.Range(0, Limits.MaxSignOutsOfOperator);
+        Assert.All(ids, id => Assert.Equal(FederationError.None, End($"{id}", "alice")));
+        Assert.Equal((FederationError.Conflict, FederationError.None), (End("more", "alice"), End("more", "bob")));
+        Assert.DoesNotContain("expired", _ledger.Image.EndedSessions.Keys);
+
+        FederationError End(string id, string name, long untilMs = long.MaxValue) =>
+            _ledger.Execute(new FederationCommand.EndSession(new(id, name, untilMs))).Error;
+    }
+
     private void Begin(string id, string person, long expiresMs = long.MaxValue) => _ledger.Execute(new FederationCommand.BeginSignIn(
         new(id, new("company", "issuer", person, person, ["groups=team"]), "fed", _ledger.Image.Version, expiresMs)));
 }

@@ -1,14 +1,13 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Kernel;
 using SchemaRegistry.Core.Avro;
 
 namespace SchemaRegistry.Serdes.AvroRecords;
 
 /// <summary>Values of Avro's logical types as people write them: decimals as numbers, and dates and times in ISO 8601.</summary>
-internal static partial class AvroLogicalValues
+internal static class AvroLogicalValues
 {
     /// <summary>The type's precision and scale; null if it is no decimal, or has too many digits to be converted.</summary>
     public static AvroLogicalType? DecimalOf(AvroType type) =>
@@ -48,9 +47,6 @@ internal static partial class AvroLogicalValues
         bytes.Length is > 0 and <= Limits.MaxSchemaAvroNumberChars && (type is not AvroFixed { Size: var size } || size == bytes.Length)
         && BigInteger.Abs(new(bytes, isBigEndian: true)).ToString(CultureInfo.InvariantCulture).Length <= logical.Precision;
 
-    /// <summary>Whether a text is how people and programs write an amount, such as 10.67 or "$1,200", or the lack of one.</summary>
-    public static bool ReadsAsAmount(string text) => JsonNumbers.FromText(text) is not null || WrittenAmount().IsMatch(text.Trim());
-
     /// <summary>What a date or time type means, and the nanoseconds in its unit; the default for other types.</summary>
     public static (TimeKind Kind, long Unit) TimeOf(AvroType type) => AvroLogicalType.Of(type)?.Name switch
     {
@@ -88,9 +84,4 @@ internal static partial class AvroLogicalValues
         };
         throw at.Expected($"a {AvroLogicalType.Of(type)?.Name} as a number or like \"{example}\"", json);
     }
-
-    [GeneratedRegex(
-        @"^([-+(]?([$£¥]\s?|[A-Z]{3}\s?)?-?[0-9]([0-9.,'_\s]*[0-9])?\s?([$£¥%]|[A-Z]{3})?\)?|(?i:n/a|null|none|nan|-?infinity))\z",
-        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]
-    private static partial Regex WrittenAmount();
 }

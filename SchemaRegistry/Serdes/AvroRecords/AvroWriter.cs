@@ -25,7 +25,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     /// <summary>Whether a string that a person could have typed was taken as the bytes of a decimal.</summary>
     private bool _hasDoubtfulBytes;
 
-    /// <summary>The error for the first string that reads as an amount, and was taken as bytes without a known notation.</summary>
+    /// <summary>The error for the first string that a person could have typed, and that was taken as bytes without a known notation.</summary>
     private ConversionException? _ambiguity;
 
     /// <summary>Appends a whole key or value.</summary>
@@ -222,7 +222,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
                 throw at.Expected("a decimal number without quotes", json, plain.Hint);
             }
 
-            if (at.Notation is null && AvroLogicalValues.ReadsAsAmount(text))
+            if (at.Notation is null && !LooksBinary(text))
             {
                 _ambiguity ??= at.Error(
                     $"a string for a decimal can have its digits or its bytes, and the bytes of \"{Conversion.Excerpt(text)}\" are "

@@ -16,7 +16,7 @@ public class MeantValueTests
 
     [Theory]
     [InlineData(Money, "\"10.67\"", "10.67")]
-    [InlineData(Money, "\"A\"", "0.65")]
+    [InlineData(Money, "\"\\u0004+\"", "10.67")]
     [InlineData(Optional, "\".50\"", "0.50")]
     [InlineData(Optional, """{"bytes":"\u0004+"}""", "10.67")]
     [InlineData($$"""{"type":"array","items":{{Money}}}""", """["1.5","10.67"]""", "[1.50,10.67]")]

@@ -48,7 +48,7 @@ internal sealed record ExportedKey
     /// <param name="advice">Follows their names.</param>
     public ExportedKey WithoutSecrets(Action<string> say, string advice)
     {
-        var secrets = KmsSecrets.Among(KmsProps?.Keys.AsEnumerable() ?? []);
+        var secrets = KmsSecrets.Among(KmsProps?.AsEnumerable() ?? []);
         if (secrets is [])
         {
             return this;

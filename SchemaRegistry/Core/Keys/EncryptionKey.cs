@@ -42,7 +42,7 @@ internal sealed record EncryptionKey(KeyId Id)
     public string ContentDigest => KeyId.DigestOf($"{KmsType}\n{KmsKeyId}\n{Material}");
 
     /// <summary>See <see cref="KmsSecrets"/>.</summary>
-    public EncryptionKey WithoutSecrets() => this with { KmsProperties = KmsProperties.RemoveRange(KmsSecrets.Among(KmsProperties.Keys)) };
+    public EncryptionKey WithoutSecrets() => this with { KmsProperties = KmsProperties.RemoveRange(KmsSecrets.Among(KmsProperties)) };
 }
 
 /// <summary>A new or changed key; null deletes it permanently.</summary>

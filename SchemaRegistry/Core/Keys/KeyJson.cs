@@ -75,7 +75,7 @@ internal static class KeyJson
         }
 
         var known = TryMember(value!.Value, "exposedSecrets", out var names) ? Texts(names) : [];
-        string[] exposed = [.. known.Union(KmsSecrets.Among(read.KmsProperties.Keys))];
+        string[] exposed = [.. known.Union(KmsSecrets.Among(read.KmsProperties))];
         return exposed is [] ? record : KeyRecord.Of(read.WithoutSecrets() with { ExposedSecrets = exposed });
     }
 

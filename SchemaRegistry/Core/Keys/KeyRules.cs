@@ -138,7 +138,7 @@ internal static class KeyRules
             return $"it has more than {MaxContentChars} characters, or more than {MaxProperties} kmsProps";
         }
 
-        if (KmsSecrets.Among(key.KmsProperties.Keys) is [var secret, ..])
+        if (KmsSecrets.Among(key.KmsProperties) is [var secret, ..])
         {
             return $"all principals can read kmsProps, so it cannot have the secret {secret}. Put that into the clients' own settings";
         }

@@ -7,12 +7,19 @@ namespace SchemaRegistry.Core.Keys;
 public static class KmsSecrets
 {
     // Each driver has its own names, such as token.id, secret.access.key, client.secret, private.key and alicloud.kms.securityToken.
-    private static readonly string[] Words = ["secret", "token", "password", "passphrase", "privatekey", "apikey", "credential"];
+    private static readonly string[] Words =
+        ["secret", "token", "password", "passwd", "pwd", "passphrase", "privatekey", "apikey", "credential"];
 
-    /// <summary>The names that are those of secrets.</summary>
-    public static string[] Among(IEnumerable<string> names) => [.. names.Where(IsSecret)];
+    /// <summary>The names of the properties that are secrets.</summary>
+    public static string[] Among(IEnumerable<KeyValuePair<string, string>> properties) =>
+        [.. properties.Where(static one => NamesSecret(one.Key) || HoldsSecret(one.Value)).Select(static one => one.Key)];
 
-    private static bool IsSecret(string name)
+    /// <summary>A service account's whole file, or the value of an HTTP header.</summary>
+    private static bool HoldsSecret(string? value) => value is not null
+        && (value.Contains("PRIVATE KEY-----", StringComparison.Ordinal)
+            || value.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase));
+
+    private static bool NamesSecret(string name)
     {
         var letters = string.Concat(name.Where(char.IsLetter));
         return Array.Exists(Words, word => letters.Contains(word, StringComparison.OrdinalIgnoreCase));

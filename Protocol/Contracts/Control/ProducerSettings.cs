@@ -15,7 +15,12 @@ internal static class ProducerSettings
 
         // Its consumers refuse the settings of producers.
         "kafka-python" =>
-            ["# for KafkaProducer, since version 2.2", "producer_config = dict(config, enable_idempotence=True, acks=\"all\")"],
+        [
+            "import kafka",
+            "producer_config = dict(config, acks=\"all\")  # for KafkaProducer",
+            "if \"enable_idempotence\" in kafka.KafkaProducer.DEFAULT_CONFIG:  # before 2.2, a failed send is not repeated: check each one",
+            "    producer_config[\"enable_idempotence\"] = True",
+        ],
 
         // After it has given up on a batch, it uses the batch's sequence numbers for other records.
         "kafkajs" =>

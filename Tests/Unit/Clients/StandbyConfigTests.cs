@@ -43,7 +43,7 @@ public sealed class StandbyConfigTests
     [InlineData("librdkafka", "\nenable.idempotence=true\n")]
     [InlineData("dotnet", "\nconfig.Set(\"enable.idempotence\", \"true\");\n")]
     [InlineData("python", "\nconfig[\"enable.idempotence\"] = \"true\"\n")]
-    [InlineData("kafka-python", "\nproducer_config = dict(config, enable_idempotence=True, acks=\"all\")\n")]
+    [InlineData("kafka-python", "\n    producer_config[\"enable_idempotence\"] = True\n")]
     [InlineData("kafkajs", "});\nconst producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1,")]
     [InlineData("sarama", "\nconfig.Producer.Idempotent, config.Producer.RequiredAcks, config.Net.MaxOpenRequests = true,")]
     public void Producers_are_idempotent_with_and_without_a_standby(string kind, string setting) => Assert.All(

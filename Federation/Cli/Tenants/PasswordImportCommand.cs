@@ -46,6 +46,10 @@ internal static class PasswordImportCommand
                     ? "Nothing was changed: all passwords were imported or rotated before. Name the users that the cluster should check."
                     : "SCRAM clients cannot sign in while that cluster is down, also after a failover. --file stores their passwords.");
             }
+            else
+            {
+                Output.Say("These passwords work only at the tenant's own listeners: see docs/reference/tenant-listeners.md");
+            }
 
             return code;
         });

@@ -58,6 +58,15 @@ internal static class PasswordImports
             { Passwords: null, FromCluster: { } users } => [.. users.Select(static user => user ?? "")],
             _ => throw RefusedException.Invalid("give either passwords or fromCluster"),
         };
+
+        // Clients sign in as TENANT.NAME, so that is easily taken for the credential's name.
+        var prefix = $"{account.Id.Name}.";
+        if (names.FirstOrDefault(name => name.StartsWith(prefix, StringComparison.Ordinal) && !account.Credentials.ContainsKey(name)
+            && account.Credentials.ContainsKey(name[prefix.Length..])) is { } qualified)
+        {
+            throw RefusedException.Invalid($"{qualified} would become a new user: write {qualified[prefix.Length..]}, without the tenant");
+        }
+
         return names.Union(account.Credentials.Keys).Count() <= TenantLimits.MaxCredentials
             ? names
             : throw RefusedException.Invalid($"a tenant has at most {TenantLimits.MaxCredentials} credentials");

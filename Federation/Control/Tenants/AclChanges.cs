@@ -19,7 +19,7 @@ internal sealed class AclChanges(ControlNode control)
         return found;
     }
 
-    /// <summary>Names the connected applications that lose access because the tenant begins to deny by default; null for none.</summary>
+    /// <summary>Names the connected applications that lose access because open resources are closed; null for none.</summary>
     public async Task<string?> LockoutAsync(FederationCommand.ChangeAcls change, CancellationToken cancel)
     {
         var image = control.Tenants.Ledger.Image;
@@ -29,7 +29,7 @@ internal sealed class AclChanges(ControlNode control)
         }
 
         var after = AclRules.After(before, change);
-        if (!Lockout.Begins(before, after))
+        if (!Lockout.MayClose(before, after))
         {
             return null;
         }

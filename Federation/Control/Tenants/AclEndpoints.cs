@@ -14,7 +14,7 @@ namespace Federation.Control.Tenants;
 internal static class AclEndpoints
 {
     private const string Remedy = "To go on, confirm with --yes (API: ?confirm=true). To keep them working, "
-        + "add all ACLs at once with `fed apply`, or set `fed acl default allow` until the ACLs are complete";
+        + "add all ACLs at once: write the tenant's file with `fed export`, list them under `acls`, and run `fed apply`";
 
     public static void Map(WebApplication app, ControlNode control)
     {

@@ -79,6 +79,20 @@ public sealed class FirstAclTests : IDisposable
     }
 
     [Fact]
+    public async Task With_open_resources_an_ACL_for_one_application_names_the_others_that_use_its_topic()
+    {
+        await using var api = await StartAsync(Billing, Billing with { Principal = "idle", ReadTopics = [] });
+        Assert.Equal(0, (await api.FedAsync("acl default allow --tenant acme")).Code);
+        const string ForShop = "acl add --tenant acme --principal shop --operation write --topic orders";
+        var refused = await api.FedAsync(ForShop);
+        Assert.Equal(5, refused.Code);
+        Assert.Contains("locks out billing (Read on Topic 'orders'). ", refused.Errors, StringComparison.Ordinal);
+
+        Assert.Equal(0, (await api.FedAsync(Add)).Code);
+        Assert.Equal(0, (await api.FedAsync(ForShop)).Code);
+    }
+
+    [Fact]
     public async Task A_file_needs_the_same_confirmation()
     {
         await using var api = await StartAsync(Billing);

@@ -61,7 +61,7 @@ internal sealed class AclMistakes
 
         if (Invisible(name) is { } character)
         {
-            return $"the principal has the invisible character {character}: remove it";
+            return $"the principal has {character}: remove it";
         }
 
         if (name.Split(':') is [var type, _, ..] && type.ToUpperInvariant() is "USER" or "GROUP")
@@ -96,7 +96,7 @@ internal sealed class AclMistakes
 
         if (Invisible(name) is { } character)
         {
-            return $"the name of the resource has the invisible character {character}: remove it, or end a prefixed ACL before it";
+            return $"the name of the resource has {character}: remove it, or end a prefixed ACL before it";
         }
 
         if (name.Contains('*'))
@@ -160,7 +160,7 @@ internal sealed class AclMistakes
                 : Rune.IsWhiteSpace(rune) || Rune.IsControl(rune) || Rune.GetUnicodeCategory(rune) == UnicodeCategory.Format;
             if (isHidden)
             {
-                return $"U+{rune.Value:X4}";
+                return rune.Value == ' ' ? "a space (U+0020) at an end" : $"the invisible character U+{rune.Value:X4}";
             }
         }
 

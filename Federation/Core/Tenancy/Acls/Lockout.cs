@@ -5,13 +5,14 @@ using Federation.Core.Tenancy.Accounts;
 
 namespace Federation.Core.Tenancy.Acls;
 
-/// <summary>Finds the applications that stop working when a tenant begins to deny by default. Pure.</summary>
+/// <summary>Finds the applications that stop working when a change of ACLs closes open resources. Pure.</summary>
 internal static class Lockout
 {
     private const int MaxNamed = 20;
 
-    /// <summary>Whether a change closes all resources without ACLs.</summary>
-    public static bool Begins(AclSet before, AclSet after) => after.HasAdmin && !before.HasAdmin;
+    /// <summary>Whether a change can take access away without saying so. An ACL that allows closes its resources to all others.</summary>
+    public static bool MayClose(AclSet before, AclSet after) => Begins(before, after)
+        || (before.Default != AclDefault.Deny && after.All.Except(before.All).Any(static acl => acl.Permission == AclPermission.Allow));
 
     /// <summary>The principals that used a tenant today or yesterday. They stand for the clients of gateways that do not report.</summary>
     public static IEnumerable<ClientApplication> Recent(FederationImage image, string tenant, long wallMs) =>
@@ -35,8 +36,9 @@ internal static class Lockout
         var locked = applications.Where(static one => !one.Principal.StartsWith("operator:", StringComparison.Ordinal))
             .GroupBy(static one => one.Principal).OrderBy(static same => same.Key, StringComparer.Ordinal)
             .Select(same => Lack(same.Key, same)).OfType<string>().ToList();
+        var effect = Begins(before, after) ? "deny all that no ACL allows" : "close these resources to principals without an ACL";
         return locked.Count == 0 ? null
-            : $"tenant {tenant} would deny all that no ACL allows. That locks out {string.Join(", ", locked.Take(MaxNamed))}"
+            : $"tenant {tenant} would {effect}. That locks out {string.Join(", ", locked.Take(MaxNamed))}"
                 + (locked.Count > MaxNamed ? $" and {locked.Count - MaxNamed} more" : "");
 
         string? Lack(string user, IEnumerable<ClientApplication> clients)
@@ -50,13 +52,16 @@ internal static class Lockout
             }
 
             var hasRights = principal == Acl.Admin || allowed.Contains(principal) || allowed.Contains(Acl.EveryUser);
-            return hasRights ? null : $"{user} (no ACL)";
+            return hasRights || !Begins(before, after) ? null : $"{user} (no ACL)";
         }
 
         bool May(AclSet acls, string principal, Use use) => acls.Allows(
             principal, host: "", use.Operation, use.Type, use.Name,
             use.Type == AclResource.Topic ? ActiveActiveTopic.WholeOf(image, new(tenant), use.Name) : null);
     }
+
+    /// <summary>Whether a change closes all resources without ACLs.</summary>
+    private static bool Begins(AclSet before, AclSet after) => after.HasAdmin && !before.HasAdmin;
 
     private static IEnumerable<Use> UsesOf(ClientApplication one) =>
     [

@@ -48,7 +48,8 @@ internal static class PasswordImportCommand
             }
             else
             {
-                Output.Say("These passwords work only at the tenant's own listeners: see docs/reference/tenant-listeners.md");
+                parsed.InvocationConfiguration.Error.WriteLine(
+                    "fed: these passwords work only at the tenant's own listeners: see docs/reference/tenant-listeners.md");
             }
 
             return code;

@@ -95,7 +95,9 @@ public sealed class ConfluentBytesTests(BridgeWorld world)
             {"name":"tax","type":{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}}]}
             """);
         string[] amounts =
-            ["10.67", "5", "-3", " 7 ", "10,67", "1,200.5", "$10.67", "10 EUR", "1e3", "N/A", "5.00-", "10,-", "5 kr", "5k", "-", "TBD", "A"];
+        [
+            "10.67", "5", "-3", " 7 ", "10,67", "1,200.5", "$10.67", "10 EUR", "1e3", "N/A", "5.00-", "10,-", "5 kr", "5k", "-", "TBD", "A",
+        ];
         var values = amounts.Select(static amount => $$"""{"tax":"{{amount}}"}""").Append("""{"amount":{"bytes":"10.67"},"tax":1}""");
         var v3 = $"v3/clusters/{await world.Eu.ClusterAsync()}/topics/{topic}/records";
         foreach (var value in values)

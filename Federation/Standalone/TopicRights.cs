@@ -32,11 +32,15 @@ internal sealed class TopicRights(AclSet acls, string principal, string host, bo
         _ => true,
     };
 
-    private bool May(AclOperation operation) => acls.Allows(principal, host, operation, AclResource.Cluster, Acl.ClusterName);
+    private bool May(AclOperation operation) => Allows(operation, AclResource.Cluster, Acl.ClusterName);
 
     private bool May(AclOperation operation, SubjectName subject)
     {
         var suffix = Array.Find(Suffixes, known => subject.Subject.EndsWith(known, StringComparison.Ordinal)) ?? "";
-        return acls.Allows(principal, host, operation, AclResource.Topic, subject.Subject[..^suffix.Length]);
+        return Allows(operation, AclResource.Topic, subject.Subject[..^suffix.Length]);
     }
+
+    /// <summary>An ACL for one address only denies here. If it allowed too, an upgrade would give stored ones more rights.</summary>
+    private bool Allows(AclOperation operation, AclResource resource, string name) =>
+        acls.Allows(principal, host, operation, resource, name) && acls.Allows(principal, host: "", operation, resource, name);
 }

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Tests.Unit.Bridge;
 
-/// <summary>ACLs for a client's address apply at the schema registry, through whichever processes a request passes.</summary>
+/// <summary>Denials for a client's address apply at the schema registry, through whichever processes a request passes.</summary>
 [Collection(nameof(BridgeWorld))]
 public sealed class RegistryAddressTests(BridgeWorld world)
 {
@@ -25,13 +25,11 @@ public sealed class RegistryAddressTests(BridgeWorld world)
     }
 
     [Fact]
-    public async Task A_permission_for_one_address_reaches_the_home_of_the_schemas()
+    public async Task A_permission_for_one_address_gives_no_right_to_schemas()
     {
         var (tenant, app) = await TenantAsync();
         await AclAsync(tenant, "--host", Other);
-        Assert.Equal(200, await RegisterAsync(app, Other, 8080, "/registry", "int"));
-        Assert.Equal(200, await RegisterAsync(app, Other, 8180, "/registry", "long"));
-        Assert.Equal(200, await RegisterAsync(app, Other, 8181, "", "double"));
+        Assert.Equal(403, await RegisterAsync(app, Other, 8080, "/registry", "int"));
         Assert.Equal(403, await RegisterAsync(app, Usual, 8180, "/registry", "double"));
     }
 
@@ -39,11 +37,15 @@ public sealed class RegistryAddressTests(BridgeWorld world)
     public async Task Records_over_HTTP_use_schemas_with_the_rights_of_their_address()
     {
         var (tenant, app) = await TenantAsync();
-        await AclAsync(tenant, "--host", Other);
-        const string Body = """{"value_schema":"\"string\"","records":[{"value":"a"}]}""";
+        await AclAsync(tenant);
+        await AclAsync(tenant, "--deny", "--host", Other);
+        const string Number = """{"value_schema":"\"int\"","records":[{"value":1}]}""";
+        const string Text = """{"value_schema":"\"string\"","records":[{"value":"a"}]}""";
         const string Type = "application/vnd.kafka.avro.v2+json";
-        Assert.Equal(200, await PostAsync(app, Other, 8080, "/kafka/topics/orders", Body, Type));
-        Assert.Equal(403, await PostAsync(app, Usual, 8080, "/kafka/topics/orders", Body, Type));
+        Assert.Equal(403, await PostAsync(app, Other, 8080, "/kafka/topics/orders", Number, Type));
+
+        // This schema would be incompatible if the first one had been registered.
+        Assert.Equal(200, await PostAsync(app, Usual, 8080, "/kafka/topics/orders", Text, Type));
     }
 
     private async Task<(string Tenant, string Authorization)> TenantAsync()

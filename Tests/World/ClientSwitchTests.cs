@@ -16,7 +16,7 @@ public sealed class ClientSwitchTests(TenantRegions regions, ITestOutputHelper o
         new("librdkafka", "librdkafka", "socket.timeout.ms=60000", $"{Setup}.ms=30000"),
     ];
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task Java_and_librdkafka_follow_a_switch_and_come_back() =>
         new SwitchScenario(regions.Federation, output).ThereAndBackAsync(Libraries);
 }

@@ -20,7 +20,7 @@ internal static class ClientConfigCommand
         var zone = new Option<string?>("--zone") { Description = "The client's availability zone. Adds a client id that names it" };
         var caFile = new Option<string>("--ca-file")
         {
-            Description = "With TLS: the file to write the CA certificate to. Only librdkafka and kafka-python need it",
+            Description = "With TLS: the file to write the CA certificate to. Java does not need it",
             DefaultValueFactory = _ => "ca.pem",
         };
         var file = new Argument<FileInfo?>("file")
@@ -100,7 +100,7 @@ internal static class ClientConfigCommand
         string kind, IssuedCredential credential, string bootstrap, string caFile, string? zone, CancellationToken cancel)
     {
         var path = Path.GetFullPath(caFile);
-        if (credential.Ca is not null && kind is "librdkafka" or "kafka-python")
+        if (ClientConfigs.NeedsCaFile(kind, credential))
         {
             await File.WriteAllTextAsync(path, credential.Ca, cancel).ConfigureAwait(false);
             Output.Say($"the CA certificate is in {path}");

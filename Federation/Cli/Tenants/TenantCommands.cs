@@ -99,10 +99,7 @@ internal static class TenantCommands
         });
     }
 
-    /// <summary>
-    /// Prints one configuration, ready to paste or to redirect into a file. Comments in it have the addresses of the other regions; nothing else differs there. The
-    /// schema registries are in comments too, because some Kafka clients refuse settings that are not their own.
-    /// </summary>
+    /// <summary>Prints one configuration, ready to paste or to redirect into a file. Comments have the addresses of the other regions.</summary>
     private static async Task PrintAsync(string kind, IssuedCredential credential, OnboardedRegistryResource[] registries, CancellationToken cancel)
     {
         var (here, bootstrap) = credential.Bootstrap.First();
@@ -112,17 +109,12 @@ internal static class TenantCommands
             Console.Out.Write(ClientConfigs.Comment(kind, $"in region {region} the address is {address}"));
         }
 
-        foreach (var registry in registries)
+        foreach (var one in registries.Where(static one => one.Problem is not null))
         {
-            if (registry.Problem is { } problem)
-            {
-                Output.Say($"the schema registry of region {registry.Region}, {registry.Url}, does not accept the credential yet: {problem}");
-                continue;
-            }
-
-            Console.Out.Write(ClientConfigs.Comment(kind, $"schema registry in region {registry.Region}: {ClientConfigs.Registry(kind, credential, registry.Url)}"));
+            Output.Say($"the schema registry of region {one.Region}, {one.Url}, does not accept the credential yet: {one.Problem}");
         }
 
+        credential = credential with { Registries = registries.ToDictionary(static one => one.Region, static one => one.Url) };
         await ClientConfigCommand.PrintAsync(kind, credential, bootstrap, "ca.pem", zone: null, cancel).ConfigureAwait(false);
     }
 

@@ -21,20 +21,19 @@ public static class ClientConfigs
         var addresses = Array.ConvertAll(regions, region => c.Bootstrap.GetValueOrDefault(region));
         if (!addresses.Contains(bootstrap) || addresses.Contains(null))
         {
-            return With(kind, Connection(kind, c, bootstrap, caFile), clientId) + Lines(ProducerSettings.Of(kind));
+            var ownFirst = (c.Registries ?? []).Keys.OrderBy(region => c.Bootstrap.GetValueOrDefault(region) != bootstrap);
+            return With(kind, Connection(kind, c, bootstrap, caFile), clientId) + Lines(ProducerSettings.Of(kind))
+                + RegistrySettings.Of(kind, c with { Standby = null }, ownFirst, caFile);
         }
 
         var settings = With(kind, Connection(kind, c, string.Join(',', addresses), caFile), [.. clientId, .. StandbySettings.Of(kind)])
             + Lines([.. ProducerSettings.Of(kind), .. StandbySettings.OfProducer(kind)]);
-        var urls = string.Join(',', regions.Select(region => c.Registries?.GetValueOrDefault(region)).OfType<string>());
-        var registry = urls.Length > 0 ? Registry(kind, c, urls) + StandbySettings.OfRegistry(kind) : "list the URLs of both regions";
-        return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + settings
-            + Comment(kind, $"schema registry: {registry}");
+        return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + settings + RegistrySettings.Of(kind, c, regions, caFile);
     }
 
-    /// <summary>The settings of a schema registry's clients, on one line. Java clients ignore the credential unless a setting says where it is.</summary>
-    public static string Registry(string kind, IssuedCredential c, string url) =>
-        $"schema.registry.url={url}{(kind == "java" ? " basic.auth.credentials.source=USER_INFO" : "")} basic.auth.user.info={c.Username}:{c.Password}";
+    /// <summary>Whether a configuration names the file with the CA certificate.</summary>
+    public static bool NeedsCaFile(string kind, IssuedCredential c) =>
+        c.Ca is not null && (kind is "librdkafka" or "kafka-python" || (kind != "java" && RegistrySettings.AuthorityOf(c) is not null));
 
     /// <summary>A comment in the configuration's language, as a line.</summary>
     public static string Comment(string kind, string text) =>

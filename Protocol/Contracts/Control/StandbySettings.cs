@@ -55,14 +55,6 @@ internal static class StandbySettings
     public static string[] OfProducer(string kind) =>
         kind == "kafka-python" ? ["producer_config.update(request_timeout_ms=5000, delivery_timeout_ms=300000)"] : [];
 
-    /// <summary>What follows <see cref="ClientConfigs.Registry"/>. These clients try their next address only after a timeout.</summary>
-    public static string OfRegistry(string kind) => kind switch
-    {
-        "java" => " http.connect.timeout.ms=2000 http.read.timeout.ms=5000",
-        "dotnet" => " schema.registry.request.timeout.ms=5000",
-        _ => " (with a timeout of 5 s for each address)",
-    };
-
     private static IEnumerable<string> Librdkafka(Func<string, string, string> line) =>
         Of("librdkafka").SkipLast(1).Select(static setting => setting.Split('=')).Select(pair => line(pair[0], pair[1]));
 }

@@ -29,7 +29,8 @@ public sealed class StandbyConfigTests
     {
         var credential = Plain with { Standby = new("eu", "us") };
         var text = ClientConfigs.Write(kind, credential, "eu:1", "ca.pem");
-        string[] parts = [addresses, setting, "schema.registry.url=https://eu/r,https://us/r "];
+        string[] parts = [addresses, setting];
+        Assert.Matches(@"schema.registry.url=https://eu/r,https://us/r\s", text);
         Assert.All(parts, part => Assert.Contains(part, text, StringComparison.Ordinal));
         Assert.All(parts, part => Assert.DoesNotContain(part, ClientConfigs.Write(kind, Plain, "eu:1", ""), StringComparison.Ordinal));
         Assert.Equal(text, ClientConfigs.Write(kind, credential, "us:1", "ca.pem"));
@@ -49,6 +50,19 @@ public sealed class StandbyConfigTests
     public void Producers_are_idempotent_with_and_without_a_standby(string kind, string setting) => Assert.All(
         [Plain, Plain with { Standby = new("eu", "us") }],
         credential => Assert.Contains(setting, ClientConfigs.Write(kind, credential, "eu:1", "ca.pem"), StringComparison.Ordinal));
+
+    [Theory]
+    [InlineData("java", "\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=acme.app:secret\n")]
+    [InlineData("java", "\nschema.registry.ssl.truststore.type=PEM\nschema.registry.ssl.truststore.certificates=A\\nB\n")]
+    [InlineData("dotnet", " schema.registry.basic.auth.user.info=acme.app:secret ")]
+    [InlineData("dotnet", " schema.registry.ssl.ca.location=ca.pem\n")]
+    [InlineData("python", " basic.auth.user.info=acme.app:secret ssl.ca.location=ca.pem ")]
+    public void Clients_of_the_registry_can_sign_in_to_all_regions_also_without_a_standby(string kind, string settings)
+    {
+        var text = ClientConfigs.Write(kind, Plain with { Ca = "A\nB" }, "us:1", "ca.pem");
+        Assert.Contains("schema.registry.url=https://us/r,https://eu/r,https://ap/r", text, StringComparison.Ordinal);
+        Assert.Contains(settings, text, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void The_option_replaces_the_standby_of_the_file()

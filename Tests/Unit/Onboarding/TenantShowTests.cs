@@ -41,18 +41,6 @@ public sealed class TenantShowTests
     public void A_tenant_without_a_credential_can_still_get_one() =>
         Assert.Equal("complete; `fed tenant create acme` gives the tenant a credential", TenantCommands.Describe(Begun with { IsComplete = true }, Acme));
 
-    [Theory]
-    [InlineData("java", "schema.registry.url=http://eu/registry basic.auth.credentials.source=USER_INFO basic.auth.user.info=acme.app:secret")]
-    [InlineData("python", "schema.registry.url=http://eu/registry basic.auth.user.info=acme.app:secret")]
-    public void Java_clients_are_told_where_the_credential_for_the_schema_registry_is(string client, string settings)
-    {
-        var credential = new IssuedCredential
-        {
-            Tenant = "acme", Name = "app", Principal = "app", Bootstrap = [], SecurityProtocol = "SASL_SSL", Mechanism = "SCRAM-SHA-512", Username = "acme.app", Password = "secret",
-        };
-        Assert.Equal(settings, ClientConfigs.Registry(client, credential, "http://eu/registry"));
-    }
-
     [Fact]
     public void The_consumer_groups_and_clients_that_use_a_tenant_are_named()
     {

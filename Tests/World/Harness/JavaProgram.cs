@@ -11,10 +11,11 @@ internal static class JavaProgram
     public static string[] CommandOf(string source) => Java("-cp", Libraries, source);
 
     /// <summary>Compiles a source file into a folder, for a program that is started many times. Returns its command line.</summary>
-    /// <param name="jars">Matches the libraries that it needs.</param>
-    public static async Task<string[]> CompileAsync(string source, string folder, string jars = "kafka-clients-*.jar")
+    /// <param name="jars">Patterns for the libraries that it needs; none for the client alone.</param>
+    public static async Task<string[]> CompileAsync(string source, string folder, params string[] jars)
     {
-        var client = string.Join(Path.PathSeparator, Directory.GetFiles(Path.GetDirectoryName(Libraries)!, jars));
+        var files = jars.DefaultIfEmpty("kafka-clients-*.jar").SelectMany(static jar => Directory.GetFiles(Path.GetDirectoryName(Libraries)!, jar));
+        var client = string.Join(Path.PathSeparator, files);
         await RunAsync(Java("-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", client, "-d", folder, source));
         return Java("-cp", $"{Libraries}{Path.PathSeparator}{folder}", Path.GetFileNameWithoutExtension(source));
     }

@@ -14,6 +14,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
         $".{nameof(RegionContainersTests)} ", nameof(TwoRegions), nameof(ApacheKafka), $".{nameof(DifferTests)} ", $".{nameof(BrokerFaultsTests)} ", $".{nameof(ClientTableTests)} ",
         $".{nameof(TransfersTests)} ", nameof(TenantRegions), $".{nameof(TieredStorageTests)} ",
         $".{nameof(UpgradeTests)} ", $".{nameof(MigrationTests)} ", $".{nameof(KafkaMirrorsTests)} ", $".{nameof(RemovalTests)} ",
+        $".{nameof(LoseARegionTests)} ",
     ];
 
     IReadOnlyCollection<TTestCollection> ITestCollectionOrderer.OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections) =>

@@ -31,7 +31,9 @@ internal sealed partial class ClassicGroups
             member.OwesSync = false;
         }
 
-        group.IsInitialRebalance = group.State == GroupState.Empty;
+        // A group that changes regions is not new. Its records wait, so its first member reads them until the others arrive.
+        group.IsInitialRebalance = group.State == GroupState.Empty && !group.HasRunElsewhere;
+        group.HasRunElsewhere = false;
         group.RebalanceStart = Now.Monotonic;
         group.TransitionTo(GroupState.PreparingRebalance, Now);
         if (group.IsInitialRebalance)

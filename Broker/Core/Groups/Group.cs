@@ -16,6 +16,9 @@ internal abstract class Group(string groupId)
     /// <summary>The latest time among the commits of other regions that it has refused. Its own next commits come after them.</summary>
     public long RefusedMs { get; set; }
 
+    /// <summary>Another region's commits have arrived since it last had members here. Not stored: it only saves a delay.</summary>
+    public bool HasRunElsewhere { get; set; }
+
     public abstract GroupType Type { get; }
 
     /// <summary>Whether the group has no members.</summary>

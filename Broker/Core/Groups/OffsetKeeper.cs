@@ -176,6 +176,7 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
 
         group ??= isShare ? modern.Create(input.GroupId, GroupType.Share) : table.Groups[input.GroupId] = new ClassicGroup(input.GroupId);
         table.Append(group, records);
+        group.HasRunElsewhere |= group.IsEmpty && records.Count > 0 && !input.Replaces;
 
         // A group without a protocol type has no members in the other region, or they were not reported yet. Then each offset expires by its own commit time.
         if (group.IsEmpty && (input.Offsets.Count == 0 || (records.Count > 0 && group is not ClassicGroup { ProtocolType: null })))

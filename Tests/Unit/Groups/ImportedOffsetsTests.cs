@@ -25,6 +25,20 @@ public class ImportedOffsetsTests
     }
 
     [Fact]
+    public void A_group_that_comes_from_another_region_does_not_wait_for_further_members()
+    {
+        var world = new GroupWorld(new GroupSettings { InitialRebalanceDelay = TimeSpan.FromSeconds(3) });
+        var position = new OffsetToCommit("t", GroupWorld.IdOf("t"), 0, 10, -1, null);
+        world.Send(request => new GroupInput.ImportOffsets(request, GroupWorld.Group, [new(position, 100)]));
+
+        var joined = world.ReplyTo<GroupReply.Joined>(world.BeginJoin());
+
+        Assert.NotNull(joined);
+        world.Leave(new LeavingMember(joined.MemberId, null));
+        Assert.True(world.IsWaiting(world.BeginJoin()));
+    }
+
+    [Fact]
     public void The_latest_commit_counts_wherever_it_was_made()
     {
         Assert.Equal(ErrorCode.None, Import(10, committedMs: 100));

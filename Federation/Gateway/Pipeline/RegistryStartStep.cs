@@ -6,7 +6,7 @@ using Protocol.Wire;
 namespace Federation.Gateway.Pipeline;
 
 /// <summary>
-/// Gives a tenant with schemas no records until the schema registry of this process answers. A consumer that cannot decode a record
+/// Gives a tenant with schemas no records until the region's schema registry has answered. A consumer that cannot decode a record
 /// usually logs that, and skips it.
 /// </summary>
 internal sealed class RegistryStartStep(IRequestStep next) : IRequestStep

@@ -177,11 +177,19 @@ internal sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     /// <summary>
     /// Makes the HTTP front end check the health of all schema registries now. Call it after <see cref="StartRegistryAsync"/>: from then
-    /// on, the gateways serve records that may need schemas.
+    /// on, the gateways serve records that may need schemas. Without a registry in this process, they first wait for the region's.
     /// </summary>
     public async Task ProbeAsync(CancellationToken cancel)
     {
         await (_http?.ProbeAsync(cancel) ?? Task.CompletedTask).ConfigureAwait(false);
+        if (Options is { Registry: null, Gateways.Count: > 0 })
+        {
+            Add(new RegistryWaitPart(
+                () => (!_context.Ledger.Image.Regions.IsEmpty, GatewayPart.RegistryOf(_context, Region)),
+                _context.Federation.SecureConnections, _context.Clock, _registryStarted));
+            return;
+        }
+
         _registryStarted.TrySetResult();
     }
 

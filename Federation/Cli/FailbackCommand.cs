@@ -56,7 +56,8 @@ internal sealed class FailbackCommand(ControlClient client, MoveBody move, Parse
         if (hasClients && code == ExitCode.Ok)
         {
             var back = new ClientRuleBody("back") { From = move.To, Tenant = move.Tenant, DryRun = isDryRun };
-            code = await new SwitchRun(client, back, parsed, format: null).RunAsync(cancel).ConfigureAwait(false);
+            var run = new SwitchRun(client, back, parsed, format: null) { CallOf = ClientCalls.Failback };
+            code = await run.RunAsync(cancel).ConfigureAwait(false);
         }
         else if (hasClients)
         {

@@ -178,7 +178,10 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     public async Task<StatusResource> StatusAsync(RegionId seenFrom, QuorumResource? control, CancellationToken cancel, Func<string, bool>? isShown = null)
     {
         var regions = await ExamineAsync(cancel).ConfigureAwait(false);
-        return FederationStatus.Describe(seenFrom.Name, regions, control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs, isShown);
+        var answering = regions.Where(static one => one.Report.SilentSinceMs is null).Select(static one => one.Addresses.Region.Name);
+        var split = await Applications.FindSplitGroupsAsync([.. answering], cancel).ConfigureAwait(false);
+        return FederationStatus.Describe(
+            seenFrom.Name, regions, control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs, isShown, split);
     }
 
     /// <summary>The findings that `fed status` shows in a region.</summary>

@@ -42,7 +42,7 @@ internal sealed class StoredFederation(FederationProcess federation)
         Write(Client("eu"), "orders");
         await FedAsync("tenant create acme --cluster eu,us-2");
         await FedAsync("topic create invoices --tenant acme --partitions 2 --home eu --mirror us");
-        using var issued = JsonDocument.Parse(await FedAsync("credential create app --tenant acme -o json"));
+        using var issued = JsonDocument.Parse(await FedAsync("credential create app --tenant acme --no-standby -o json"));
         var user = $"{issued.RootElement.GetProperty("username").GetString()} {issued.RootElement.GetProperty("password").GetString()}";
         Write(FederationContents.SignedIn(federation, "eu", user), "invoices");
         var passwords = Path.Combine(federation.DataFolder, "passwords.txt");
@@ -306,7 +306,7 @@ internal sealed class StoredFederation(FederationProcess federation)
     /// <summary>Returns a user of the tenant acme, with the password.</summary>
     private async Task<string> CreateTenantsAsync()
     {
-        await FedAsync("tenant create acme --plan small --quota produce=5MB/s --topic empty:2 --regions eu,us");
+        await FedAsync("tenant create acme --plan small --quota produce=5MB/s --topic empty:2 --regions eu,us --no-standby");
         await FedAsync("topic create invoices --tenant acme --partitions 2 --home us --mirror eu");
         await FedAsync("quota set acme/app produce=4MB/s");
         await FedAsync("quota set acme fetch=none");

@@ -11,6 +11,9 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
 
     private readonly HashSet<string> _said = [];
 
+    /// <summary>Makes the call for a body.</summary>
+    public Func<ClientRuleBody, ControlCall<SwitchList>> CallOf { get; init; } = ClientCalls.SetRule;
+
     private TextWriter Error => parsed.InvocationConfiguration.Error;
 
     /// <summary>Moves the homes out of a region, and then the clients that would work elsewhere.</summary>
@@ -71,7 +74,8 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
     public static async Task WarnOfRulesAsync(ControlClient client, string? tenant, string region, TextWriter to, CancellationToken cancel)
     {
         var list = await client.TryGetAsync(ClientCalls.Rules(tenant), cancel).ConfigureAwait(false);
-        if (list?.Rules.FirstOrDefault(rule => rule.Tenant == (tenant ?? "demo") && rule.To == region) is { } found)
+        var rules = list?.Rules.Where(static rule => rule.Kind != "retired");
+        if (rules?.FirstOrDefault(rule => rule.Tenant == (tenant ?? "demo") && rule.To == region) is { } found)
         {
             to.WriteLine($"fed: a {found.Kind} sends clients of {found.Tenant} to {region}. They cannot use a topic that it does not have");
         }
@@ -98,7 +102,7 @@ internal sealed class SwitchRun(ControlClient client, ClientRuleBody body, Parse
         _ => "would follow",
     };
 
-    private Task<SwitchList> SendAsync(ClientRuleBody sent, CancellationToken cancel) => SendAsync(ClientCalls.SetRule(sent), cancel);
+    private Task<SwitchList> SendAsync(ClientRuleBody sent, CancellationToken cancel) => SendAsync(CallOf(sent), cancel);
 
     private async Task<SwitchList> SendAsync(ControlCall<SwitchList> call, CancellationToken cancel)
     {

@@ -44,12 +44,22 @@ internal static class ClientConfigCommand
             TenantCredential.Check("the credential", credential.Tenant, parsed.GetValue(tenant));
             var chosen = CredentialFile.RegionOf(credential, parsed.GetValue(region), parsed.InvocationConfiguration.Error);
             credential = WithStandby(credential, chosen, parsed.GetValue(standby), parsed.InvocationConfiguration.Error);
+            if (credential.Standby is { } rule && rule.To == chosen)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine($"fed: {Explain(credential, rule)}");
+            }
+
             var bootstrap = credential.Bootstrap[chosen];
             await PrintAsync(parsed.GetValue(kind)!, credential, bootstrap, parsed.GetValue(caFile)!, parsed.GetValue(zone), cancel)
                 .ConfigureAwait(false);
             return ExitCode.Ok;
         });
     }
+
+    /// <summary>What a standby means for someone who wants to use the credential in that region.</summary>
+    internal static string Explain(IssuedCredential credential, StandbyRegions rule) =>
+        $"{rule.To} is the standby of {credential.Username}, and sends its clients to {rule.From} until a failover. An application "
+        + $"of {rule.To} needs its own credential: `fed credential create NAME --tenant {credential.Tenant} --region {rule.To}`";
 
     /// <summary>A credential in a pipe precedes FED_CREDENTIAL.</summary>
     private static async Task<string> ReadAsync(ParseResult parsed, FileInfo? file, CancellationToken cancel)

@@ -29,12 +29,40 @@ internal static class CredentialCommands
     private static Command Create()
     {
         var principal = new Option<string?>("--principal") { Description = "Its clients' principal in ACLs, without 'User:' (default: the credential's name)" };
-        return new Command("create", "Creates a credential, and shows its password once") { Name, Tenant, principal }.Does(async (client, parsed, format, cancel) =>
+        var region = new Option<string?>("--region")
         {
+            Description = "Where its clients run. They get a standby for that region (default: the region of all the tenant's homes)",
+            CustomParser = RegionNames.Read,
+        };
+        var noStandby = new Option<bool>("--no-standby") { Description = "Give it no standby of its own: it is for several regions" };
+        var command = new Command("create", "Creates a credential, and shows its password once")
+        {
+            Name, Tenant, principal, region, noStandby,
+        };
+        return command.Does(async (client, parsed, format, cancel) =>
+        {
+            var (usual, hasStandby) = (parsed.GetValue(region), !parsed.GetValue(noStandby));
+            if (usual is not null && !hasStandby)
+            {
+                throw new CliException("--region gives the credential a standby, so it cannot be used with --no-standby", ExitCode.Usage);
+            }
+
             var body = new CreateCredentialBody { Name = parsed.GetValue(Name), Principal = parsed.GetValue(principal) };
-            var (made, code) = await client.SendAsync(CredentialCalls.Create(parsed.GetValue(Tenant)!, body), cancel).ConfigureAwait(false);
+            var call = CredentialCalls.Create(parsed.GetValue(Tenant)!, body, usual, hasStandby);
+            var (made, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             Print(made, format);
-            return code;
+            var isMissing = usual is not null && made.Bootstrap.Count > 1 && made.Standby?.From != usual;
+            if (isMissing || (hasStandby && made is { Standby: null, Bootstrap.Count: > 1 } && format == Output.Table))
+            {
+                Output.Say($"Its clients have no standby{(usual is null ? "" : $" for the loss of {usual}")}. `fed clients standby STANDBY "
+                    + $"--tenant {made.Tenant} --principal {made.Principal} --region {usual ?? "REGION"}` adds one.");
+            }
+            else if (made.Standby is { } standby && usual is null)
+            {
+                Output.Say(ClientConfigCommand.Explain(made, standby));
+            }
+
+            return isMissing ? ExitCode.Partial : code;
         });
     }
 

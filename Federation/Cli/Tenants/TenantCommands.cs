@@ -57,9 +57,13 @@ internal static class TenantCommands
         };
         var config = new Option<string>("--client") { Description = $"The client whose configuration is printed: {string.Join(", ", ClientConfigs.Names)}", DefaultValueFactory = _ => "librdkafka" };
         config.OneOf([.. ClientConfigs.Names]);
+        var noStandby = new Option<bool>("--no-standby")
+        {
+            Description = "Let each region serve the clients that connect to it. Otherwise a tenant with --topic gets a standby",
+        };
         return new Command("create", "Creates a tenant, tests it in each of its regions, and prints a client configuration. If interrupted, run it again to continue")
         {
-            Name, regions, clusters, plan, quotas, topics, acls, config,
+            Name, regions, clusters, plan, quotas, topics, acls, noStandby, config,
         }.Does(async (client, parsed, format, cancel) =>
         {
             var body = new OnboardTenantBody
@@ -72,7 +76,8 @@ internal static class TenantCommands
                 Clusters = RegionNames.Split(parsed.GetValue(clusters) ?? []) is { Length: > 0 } named ? named : null,
                 Acls = parsed.GetValue(acls) is { Length: > 0 } wanted ? [.. wanted.Select(TenantFile.ParseAcl)] : null,
             };
-            var (made, code) = await client.SendAsync(TenantCalls.Onboard(body), cancel).ConfigureAwait(false);
+            var call = TenantCalls.Onboard(body, hasStandby: !parsed.GetValue(noStandby));
+            var (made, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
             QuotaCommands.WithoutEffect(body.Quotas).ForEach(Output.Say);
             if (format == Output.Json)
             {
@@ -102,9 +107,9 @@ internal static class TenantCommands
     /// <summary>Prints one configuration, ready to paste or to redirect into a file. Comments have the addresses of the other regions.</summary>
     private static async Task PrintAsync(string kind, IssuedCredential credential, OnboardedRegistryResource[] registries, CancellationToken cancel)
     {
-        var (here, bootstrap) = credential.Bootstrap.First();
+        var (here, bootstrap) = credential.Bootstrap.OrderBy(one => one.Key != credential.Standby?.From).First();
         Console.Out.Write(ClientConfigs.Comment(kind, $"tenant {credential.Tenant} in region {here}"));
-        foreach (var (region, address) in credential.Bootstrap.Skip(1))
+        foreach (var (region, address) in credential.Bootstrap.Where(one => one.Key != here && one.Key != credential.Standby?.To))
         {
             Console.Out.Write(ClientConfigs.Comment(kind, $"in region {region} the address is {address}"));
         }
@@ -112,6 +117,11 @@ internal static class TenantCommands
         foreach (var one in registries.Where(static one => one.Problem is not null))
         {
             Output.Say($"the schema registry of region {one.Region}, {one.Url}, does not accept the credential yet: {one.Problem}");
+        }
+
+        if (credential.Standby is { } standby)
+        {
+            Output.Say(ClientConfigCommand.Explain(credential, standby));
         }
 
         credential = credential with { Registries = registries.ToDictionary(static one => one.Region, static one => one.Url) };

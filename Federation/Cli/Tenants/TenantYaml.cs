@@ -28,6 +28,7 @@ internal static partial class TenantYaml
             ("bundles", tenant.Bundles is { Length: > 0 } bundles ? Map(MappingStyle.Block, bundles.Select(static bundle => (bundle.Name!, Bundle(bundle)))) : null),
             ("topics", tenant.Topics is { Length: > 0 } topics ? Map(MappingStyle.Block, topics.Select(static topic => (topic.Name!, Topic(topic)))) : null),
             ("credentials", Lines(tenant.Credentials?.Select(name => Credential(name, tenant.Principals?.GetValueOrDefault(name))))),
+            ("standbys", Lines(tenant.Standbys?.Select(Standby))),
             ("acl-default", Text(tenant.AclDefault)),
             ("acls", Lines(tenant.Acls?.Select(Acl))),
             ("grants", tenant.Grants is { } grants
@@ -64,6 +65,9 @@ internal static partial class TenantYaml
         ("home", Text(bundle.Home)),
         ("mirrors", Line(bundle.Mirrors?.Select(Text))),
         ("failover", Text(bundle.Failover)));
+
+    private static YamlNode? Standby(StandbyWish rule) =>
+        Map(MappingStyle.Flow, ("principal", Text(rule.Principal)), ("region", Text(rule.Region)), ("standby", Text(rule.Standby)));
 
     private static YamlNode? Application(ApplicationLimits entry) => Map(
         MappingStyle.Flow,

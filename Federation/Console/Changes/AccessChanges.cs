@@ -12,11 +12,19 @@ internal static class AccessChanges
         var tenant = visit.Need("tenant");
         var name = form.Required("name", "Name", $"Clients sign in as {tenant}.NAME.", "billing");
         var principal = form.Text("principal", "Principal", "Its name in ACLs and quotas. Empty: the name of the credential.");
+        var region = form.Text("usual-region", "Region", "Where its clients run. They get a standby. Empty: the region of all homes.");
+        var noStandby = form.Check("no-standby", "No standby", "For clients that run in several regions.");
+        if (region is not null && noStandby)
+        {
+            form.Refuse("a credential with a region gets a standby");
+        }
+
         return new($"Create a credential for {tenant}", "It works in all regions of the tenant. Its password is shown once.", "Create credential", Address.Tenant(tenant, "credentials"))
         {
-            Command = new FedCommand("credential create", name).With("--tenant", tenant).With("--principal", principal),
+            Command = new FedCommand("credential create", name).With("--tenant", tenant).With("--principal", principal)
+                .With("--region", region).WithFlag("--no-standby", noStandby),
             Run = async () => Issued(
-                await visit.Api.SendAsync(CredentialCalls.Create(tenant, new() { Name = name, Principal = principal })),
+                await visit.Api.SendAsync(CredentialCalls.Create(tenant, new() { Name = name, Principal = principal }, region, !noStandby)),
                     $"Credential {name} is created"),
         };
     }

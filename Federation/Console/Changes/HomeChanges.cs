@@ -94,7 +94,7 @@ internal static class HomeChanges
             Run = async () =>
             {
                 var homes = await SendIfAnyAsync(visit, move);
-                var back = ClientCalls.SetRule(new("back") { From = region });
+                var back = ClientCalls.Failback(new("back") { From = region });
                 return !homes.IsComplete ? homes
                     : Joined(homes, await ClientChanges.SendAsync(visit, back, isDryRun: false)) with { Next = ("Show the forks", Losses) };
             },

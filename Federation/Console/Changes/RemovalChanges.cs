@@ -21,6 +21,7 @@ internal static class RemovalChanges
             {
                 var rules = (await visit.Api.TryGetAsync(ClientCalls.Rules(tenant)))?.Rules ?? [];
                 var warnings = rules.Where(rule => rule.To == region)
+                    .Where(static rule => rule.Kind != "retired")
                     .Select(rule => $"A {rule.Kind} sends clients to {region}. They cannot use a topic that the region does not have.");
                 var plan = await PlanAsync(visit, call);
                 return plan with { Notes = [.. plan.Notes, .. warnings.Distinct()] };

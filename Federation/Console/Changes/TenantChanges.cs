@@ -20,6 +20,7 @@ internal static class TenantChanges
         var clusters = Choice.Split(form.Text("clusters", "Clusters", "At most one of each region. Without one, it gets the region's least loaded cluster.", "eu-2"));
         var words = Choice.Split(form.Text("topics", "Topics", "Each as NAME or NAME:PARTITIONS. They get mirrors in the tenant's other regions.", "orders:6, refunds"));
         var quotas = form.Settings("quotas", "Limits", LimitsHint, "produce=2MB/s");
+        var noStandby = form.Check("no-standby", "No standby", "Each region then serves the clients that connect to it.");
         OnboardTopicBody[] topics = [.. words.Select(TopicOf).OfType<OnboardTopicBody>()];
         if (topics.Length < words.Length)
         {
@@ -29,13 +30,13 @@ internal static class TenantChanges
         return new("Onboard a tenant", "This creates the tenant with a credential, tests it in each of its regions, and gives you a client configuration.", "Onboard tenant", "/console/tenants")
         {
             Command = new FedCommand("tenant create", name).With("--plan", plan).With("--regions", string.Join(',', regions)).WithEach("--topic", words)
-                .WithEach("--quota", TopicChanges.WordsOf(quotas)).WithEach("--cluster", clusters),
+                .WithEach("--quota", TopicChanges.WordsOf(quotas)).WithEach("--cluster", clusters).WithFlag("--no-standby", noStandby),
             IsOfFederation = true,
             Progress = "/console/part/onboarding",
             Run = async () =>
             {
                 var body = new OnboardTenantBody { Name = name, Plan = plan, Regions = regions, Clusters = clusters.Length > 0 ? clusters : null, Topics = topics, Quotas = quotas };
-                var result = (await visit.Api.SendAsync(TenantCalls.Onboard(body))).Value;
+                var result = (await visit.Api.SendAsync(TenantCalls.Onboard(body, hasStandby: !noStandby))).Value;
                 return new(result.IsComplete ? $"Tenant {name} works in {string.Join(", ", result.Verified)}, after {Show.Duration(result.Milliseconds)}" : $"Tenant {name} is not ready yet")
                 {
                     IsComplete = result.IsComplete,

@@ -59,6 +59,22 @@ internal sealed class ClientSurvey(IFederationView ledger, Func<RegionId, IRegio
         return [.. ClientChecks.Of(outlooks, audience), .. ClientChecks.WithoutStandby(unprepared, outlooks)];
     }
 
+    /// <summary>The findings of `fed status`. It asks no region unless homes are away, and at least two regions answer.</summary>
+    public async Task<IEnumerable<Finding>> FindSplitGroupsAsync(IReadOnlyList<string> answering, CancellationToken cancel)
+    {
+        if (answering.Count < 2 || ClientChecks.Away(ledger.Image) is not { Count: > 0 } tenants)
+        {
+            return [];
+        }
+
+        var answers = await Task.WhenAll(answering.Select(region => AskAsync(region, tenant: null, cancel))).ConfigureAwait(false);
+        var clients = from answer in answers
+                      from client in answer.Clients?.Applications ?? []
+                      where tenants.Contains(client.Tenant)
+                      select new PlacedClient(answer.Region, client);
+        return [.. ClientChecks.OfSplitGroups(ledger.Image, clients)];
+    }
+
     private static ApplicationResource Describe(ClientOutlook outlook)
     {
         var one = outlook.Client;

@@ -27,14 +27,20 @@ internal static class SwitchEndpoints
                 [.. routed.Select(static one => NoteOf(one.Key, one.Value.Clients!)).OfType<string>()]);
             return Results.Json(list, SwitchJson.Default.ClientRuleList);
         }).Produces<ClientRuleList>().For(Scope.Filtered);
-        app.MapPost(Path, (Caller caller, ClientRuleBody body, bool? leaveHarmed, CancellationToken cancel) =>
-            ChangeAsync(control, caller, body with { Tenant = caller.Choose(body.Tenant) }, leaveHarmed == true, cancel))
-            .ProducesChange<SwitchList>().For(Scope.Filtered);
+        app.MapPost(Path, (Caller caller, ClientRuleBody body, bool? leaveHarmed, bool? keepGroups, CancellationToken cancel) =>
+        {
+            body = body with { Tenant = caller.Choose(body.Tenant) };
+            var request = new SwitchRequest(body)
+            {
+                LeavesHarmed = leaveHarmed == true, KeepsGroups = keepGroups == true && control.Tenants.Ledger.HasSafeDefaults,
+            };
+            return ChangeAsync(control, caller, body, request, cancel);
+        }).ProducesChange<SwitchList>().For(Scope.Filtered);
     }
 
     /// <summary>202 unless all changes are done. A dry run also describes a switch that would be refused with 409.</summary>
     private static async Task<IResult> ChangeAsync(
-        ControlNode control, Caller caller, ClientRuleBody body, bool leavesHarmed, CancellationToken cancel)
+        ControlNode control, Caller caller, ClientRuleBody body, SwitchRequest request, CancellationToken cancel)
     {
         if (body.Tenant is { } tenant)
         {
@@ -46,7 +52,7 @@ internal static class SwitchEndpoints
             throw RefusedException.Forbidden("--skip-unreachable gives up a region; ask an operator of the whole federation");
         }
 
-        var (request, effects) = (new SwitchRequest(body) { LeavesHarmed = leavesHarmed }, control.Moves.Effects);
+        var effects = control.Moves.Effects;
         request.Check(effects.Ledger.Image);
         await RegionDriver.RunAsync(request.Run, effects, effects.Clock, cancel).ConfigureAwait(false);
         if (body.Tenant is not null && request.Results is [{ Refusal: { } refusal }]
@@ -71,7 +77,8 @@ internal static class SwitchEndpoints
     private static IEnumerable<ClientRuleResource> RulesOf(string tenant, ClientRoutes routes) =>
     [
         .. routes.FollowsHomes ? [new(tenant, "follow", null, null, null, [])] : Array.Empty<ClientRuleResource>(),
-        .. routes.Standbys.Select(rule => new ClientRuleResource(tenant, "standby", rule.Principal, rule.Region, rule.Standby, [])),
+        .. routes.Standbys.Select(rule =>
+            new ClientRuleResource(tenant, rule.IsRetired ? "retired" : "standby", rule.Principal, rule.Region, rule.Standby, [])),
         .. routes.Switches.Select(rule =>
             new ClientRuleResource(tenant, rule.IsReturn ? "return" : "switch", rule.Principal, rule.From, rule.To, [.. rule.Except])),
     ];

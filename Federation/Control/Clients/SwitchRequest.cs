@@ -3,6 +3,7 @@ using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy.Acls;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -20,6 +21,9 @@ internal sealed class SwitchRequest(ClientRuleBody body)
     /// new region gets the state stays.
     /// </summary>
     public bool LeavesHarmed { get; init; }
+
+    /// <inheritdoc cref="ClientWish.Back.KeepsGroups"/>
+    public bool KeepsGroups { get; init; }
 
     /// <summary>Each tenant's result, with its refusal if it has one.</summary>
     public List<(SwitchResource Result, FederationReply? Refusal)> Results { get; } = [];
@@ -122,7 +126,9 @@ internal sealed class SwitchRequest(ClientRuleBody body)
         {
             "switch" => (body.To ?? RegionWishes.TargetOf(image, tenant, principal, body.From!)) is { } to
                 ? new ClientWish.Switch(principal, body.From, to) { Except = [.. (body.Except ?? []).Select(Bare)] } : null,
-            "back" => new ClientWish.Back(principal, body.From),
+
+            // The clients of `fed up` share one principal, and are meant to use all regions.
+            "back" => new ClientWish.Back(principal, body.From) { KeepsGroups = KeepsGroups && tenant != TenantId.Development.Name },
             "standby" => new ClientWish.Standby(principal, body.From, body.To),
             _ => new ClientWish.Follow(body.Action == "follow"),
         };

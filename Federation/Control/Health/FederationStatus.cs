@@ -39,9 +39,9 @@ internal static class FederationStatus
     /// <param name="isShown">For an operator of tenants: whether a tenant is one of them. Null: all findings are shown.</param>
     public static StatusResource Describe(
         string seenFrom, IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs,
-        Func<string, bool>? isShown = null)
+        Func<string, bool>? isShown = null, IEnumerable<Finding>? ofClients = null)
     {
-        var all = Find(regions, control, silentNode, image, nowMs);
+        List<Finding> all = [.. Find(regions, control, silentNode, image, nowMs), .. ofClients ?? []];
         var findings = FindingSummary.Of(isShown is null ? all : TenantFindings.For(all, isShown, image));
         return new(
             seenFrom,

@@ -14,7 +14,7 @@ namespace Federation.Control.Onboarding;
 /// <summary>
 /// `POST /v1/onboardings` creates a tenant and answers 201 when it works, or 202 with the problem; with `?steps=true` also how long each step took, with
 /// `?registries=true` also the schema registries, and with `?records=true` also where the test could not write a record. `GET /v1/onboardings/{tenant}` says how
-/// far that is. `POST /v1/apply` changes tenants to match files.
+/// far that is. With `?standby=true`, the tenant gets its default standby. `POST /v1/apply` changes tenants to match files.
 /// </summary>
 internal static class OnboardingEndpoints
 {
@@ -28,7 +28,8 @@ internal static class OnboardingEndpoints
             return;
         }
 
-        app.MapPost("/v1/onboardings", async (Caller caller, OnboardTenantBody body, bool? steps, bool? registries, bool? records, CancellationToken cancel) =>
+        app.MapPost("/v1/onboardings", async (
+            Caller caller, OnboardTenantBody body, bool? steps, bool? registries, bool? records, bool? standby, CancellationToken cancel) =>
         {
             caller.Note(body.Name);
             var (start, why) = Read(body, options.Region.Name, [.. options.Control.Tenants.Ledger.Image.Regions.Keys]);
@@ -41,6 +42,14 @@ internal static class OnboardingEndpoints
             if (result is null)
             {
                 return Problems.Result(reply.Error, reply.Message);
+            }
+
+            if (standby == true && result.Credential is { } credential)
+            {
+                // The credential is returned only once, so the caller cannot cancel this.
+                var (standbys, never) = (new Clients.FirstStandbys(options.Control), CancellationToken.None);
+                var rule = await standbys.ChooseAsync(start.Tenant, principal: null, never).ConfigureAwait(false);
+                result = result with { Credential = await standbys.GiveAsync(credential, rule, never).ConfigureAwait(false) };
             }
 
             // These members are only for callers that ask for them.

@@ -96,7 +96,8 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
 
     /// <summary>A credential with the standby that its principal has got since it was issued.</summary>
     internal IssuedCredential WithStandby(IssuedCredential credential) =>
-        ledger.Image.Tenants.Find(credential.Tenant)?.Clients?.Routes.StandbyOf(credential.Principal) is not { } rule ? credential
+        ledger.Image.Tenants.Find(credential.Tenant)?.Clients?.Routes.StandbyOf(credential.Principal) is not { IsRetired: false } rule
+        ? credential
         : credential with
         {
             Standby = new(rule.Region, rule.Standby),

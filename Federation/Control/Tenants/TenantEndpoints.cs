@@ -67,9 +67,9 @@ internal static class TenantEndpoints
 
         app.MapMethods("/v1/tenants/{tenant}/credentials", Reads.Methods, (string tenant) =>
             tenants.Find(tenant) is { } found ? Results.Json(found.Credentials, TenantJson.Default.CredentialResourceArray) : NoTenant(tenant)).Produces<CredentialResource[]>().For(Scope.Tenant);
-        app.MapPost("/v1/tenants/{tenant}/credentials", async (string tenant, CreateCredentialBody body, CancellationToken cancel) => body.Name is null
-            ? Problems.Result(StatusCodes.Status400BadRequest, "a credential needs a name")
-            : Answer(await tenants.CreateCredentialAsync(tenant, body.Name, body.Principal, cancel).ConfigureAwait(false), StatusCodes.Status201Created))
+        app.MapPost("/v1/tenants/{tenant}/credentials", (
+            string tenant, CreateCredentialBody body, bool? standby, string? region, CancellationToken cancel) =>
+            CreateCredentialAsync(control, tenant, body, standby == true, region, cancel))
             .Produces<IssuedCredential>(StatusCodes.Status201Created).For(Scope.Tenant, inAnyState: true);
         app.MapPost("/v1/tenants/{tenant}/credentials/{name}/rotate", async (
             string tenant, string name, RotateCredentialBody body, bool? confirm, CancellationToken cancel) =>
@@ -105,6 +105,33 @@ internal static class TenantEndpoints
 
         await control.Membership.PrepareChoiceAsync(create.Tenant, create.Clusters, cancel).ConfigureAwait(false);
         return Answer(await control.Tenants.ExecuteAsync(create, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
+    }
+
+    /// <param name="region">Where the credential's clients run; null if the caller has not said that.</param>
+    private static async Task<IResult> CreateCredentialAsync(
+        ControlNode control, string tenant, CreateCredentialBody body, bool hasStandby, string? region, CancellationToken cancel)
+    {
+        if (body.Name is null)
+        {
+            return Problems.Result(StatusCodes.Status400BadRequest, "a credential needs a name");
+        }
+
+        // The ledger refuses a tenant that does not exist.
+        var (standbys, principal) = (new Clients.FirstStandbys(control), body.Principal ?? body.Name);
+        var rule = (control.Tenants.Ledger.Image.Tenants.Find(tenant), region) switch
+        {
+            (not null, not null) => await standbys.ChooseAsync(tenant, principal, region, cancel).ConfigureAwait(false),
+            (not null, null) when hasStandby => await standbys.ChooseAsync(tenant, principal, cancel).ConfigureAwait(false),
+            _ => null,
+        };
+        var made = await control.Tenants.CreateCredentialAsync(tenant, body.Name, body.Principal, cancel).ConfigureAwait(false);
+        if (made.Value is { } credential)
+        {
+            credential = credential with { DefaultRegion = region ?? credential.DefaultRegion };
+            made = made with { Value = await standbys.GiveAsync(credential, rule, cancel).ConfigureAwait(false) };
+        }
+
+        return Answer(made, StatusCodes.Status201Created);
     }
 
     private static TenantRemovalPlan PlanRemoval(ControlNode control, string tenant)

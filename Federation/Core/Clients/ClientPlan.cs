@@ -192,6 +192,9 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
             .Where(rule => wish is ClientWish.Back && rule is { IsReturn: false, Principal: not null });
         Notes.AddRange(pinned.Select(static rule => $"{rule.Principal} had groups in several regions, so all gateways keep sending it to "
             + $"{rule.To}. Stop its consumers of other regions, and then repeat --back"));
+        Notes.AddRange(next.Standbys.Except(ClientRouting.Of(machine.Image, tenant).Routes.Standbys).Where(_ => wish is ClientWish.Back)
+            .Select(static rule => $"{rule.Standby} is the standby of {rule.Principal} from now on, so that members with its addresses "
+                + $"stay with their groups in {rule.Region}"));
         Notes.AddRange(ways.Select(static way => way.From).Distinct().Where(from => SkipsUnreachable && _failures.ContainsKey(from))
             .Select(static from => $"{from} does not answer, so its groups continue at the last commits that have arrived"));
     }

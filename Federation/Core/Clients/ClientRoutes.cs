@@ -9,6 +9,13 @@ public sealed record ClientStandby(string? Principal, string Region, string Stan
 {
     /// <summary>No operator has asked for it. So its clients are also served after their region's lease has ended.</summary>
     public bool IsDefault { get; init; }
+
+    /// <summary>
+    /// The standby region was removed from the tenant, so clients no longer learn it. Their configurations still have its addresses: if
+    /// it is added again, it sends them to their region, and does not serve a part of their group.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRetired { get; init; }
 }
 
 /// <summary>Sends the clients that would use one region to another.</summary>
@@ -83,7 +90,7 @@ public sealed record ClientRoutes(
     /// <summary>The region whose gateways a principal's clients learn beside those of the one that serves them; null for none.</summary>
     internal string? SpareOf(string? principal, string serving)
     {
-        if (StandbyOf(principal) is not { } rule || RegionOf(principal, rule.Region) != serving)
+        if (StandbyOf(principal) is not { IsRetired: false } rule || RegionOf(principal, rule.Region) != serving)
         {
             return null;
         }
@@ -107,7 +114,28 @@ public sealed record ClientRoutes(
     /// <summary>The regions to which the gateways of some regions send clients, or which clients learn as their standby.</summary>
     internal IEnumerable<string> Targets(IEnumerable<string> regions) => Principals()
         .SelectMany(principal => regions.Where(region => !Serves(principal, region)).Select(region => RegionOf(principal, region)))
-        .Concat(Standbys.SelectMany(static rule => new[] { rule.Region, rule.Standby })).Distinct();
+        .Concat(Standbys.Where(static rule => !rule.IsRetired).SelectMany(static rule => new[] { rule.Region, rule.Standby })).Distinct();
+
+    /// <summary>The rules after the removal of regions; the same instance if no default standby names one of them.</summary>
+    internal ClientRoutes WithoutRegions(Func<string, bool> isRemoved)
+    {
+        // The rule's other region serves its clients from now on. The rule ends when that one goes too.
+        ClientStandby? Kept(ClientStandby rule) => rule switch
+        {
+            { IsDefault: false } => rule,
+            _ when isRemoved(rule.Region) && (rule.IsRetired || isRemoved(rule.Standby)) => null,
+            _ when isRemoved(rule.Region) => rule with { Region = rule.Standby, Standby = rule.Region, IsRetired = true },
+            _ when isRemoved(rule.Standby) => rule with { IsRetired = true },
+            _ => rule,
+        };
+
+        ImmutableArray<ClientStandby> kept = [.. Standbys.Select(Kept).OfType<ClientStandby>()];
+        return kept.SequenceEqual(Standbys) ? this : this with { Standbys = kept };
+    }
+
+    /// <summary>Whether a further principal may get a default standby. A null principal is all others.</summary>
+    internal bool HasRoomFor(string? principal) =>
+        Standbys.Length < ClientRules.MaxDefaultStandbys && principal is not { Length: 0 or > ClientRules.MaxPrincipalChars };
 
     /// <summary>The same rules with a further switch. Principals keep the origins that they have.</summary>
     internal ClientRoutes With(ClientSwitch added, IEnumerable<ClientOrigin> origins)

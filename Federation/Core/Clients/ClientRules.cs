@@ -15,6 +15,9 @@ internal static class ClientRules
     /// <summary>How many standbys and switches a tenant can have, and how many origins are kept. One record has all of them.</summary>
     public const int MaxRules = 500;
 
+    /// <summary>A failover adds a switch for each standby, and these have to fit into <see cref="MaxRules"/> too.</summary>
+    public const int MaxDefaultStandbys = 200;
+
     public const int MaxPrincipalChars = 256;
     public const long DefaultCommitWaitMs = 10_000;
     public const long MaxCommitWaitMs = 300_000;
@@ -29,6 +32,11 @@ internal static class ClientRules
     public static Decision Decide(FederationImage image, TenantAccount account, FederationCommand.OfClients command, Now now)
     {
         var routing = account.Clients ?? ClientRouting.None;
+        if (command is FederationCommand.SetDefaultStandby standby)
+        {
+            return DefaultStandby.Decide(image, routing, standby);
+        }
+
         if (command.Number != routing.Number || (command is FederationCommand.EndClientChange) != (routing.Change is not null))
         {
             return new([], Busy(command.Tenant));
@@ -47,11 +55,6 @@ internal static class ClientRules
                 Change = begin.Change with { HidesTruncation = HidesTruncation(image, command.Tenant, begin.Change) },
                 Failure = null,
                 Removed = null,
-            },
-            FederationCommand.SetDefaultStandby first => routing with
-            {
-                Number = routing.Number + 1,
-                Routes = routing.Routes with { Standbys = [new(null, first.Region, first.Standby) { IsDefault = true }] },
             },
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
             FederationCommand.EndClientChange end => Ended(image, routing, end, now),
@@ -86,15 +89,34 @@ internal static class ClientRules
     }
 
     /// <summary>Why a command is refused: gateways would send clients to a region that does not accept them. Otherwise null.</summary>
-    public static string? WhyRefused(FederationImage image, FederationCommand command) => command switch
+    public static string? WhyRefused(FederationImage image, FederationCommand command) =>
+        Removals(image, command).Select(one => WhyNeeded(image, one.Tenant, one.IsRemoved)).OfType<string>().FirstOrDefault();
+
+    /// <summary>Retires the default standbys of the regions that a command removes, in the same decision.</summary>
+    public static Decision WithRemoval(FederationImage image, FederationCommand command, Decision decision)
     {
-        FederationCommand.ChangeTenant { Regions.Count: > 0 } change =>
-            WhyNeeded(image, change.Tenant, region => !change.Regions.Contains(region)),
-        FederationCommand.RemoveTenantRegion remove => WhyNeeded(image, remove.Tenant, remove.Region.Equals),
-        FederationCommand.RemoveRegion remove =>
-            image.Tenants.Tenants.Keys.Select(tenant => WhyNeeded(image, tenant, remove.Region.Equals)).OfType<string>().FirstOrDefault(),
-        _ => null,
-    };
+        if (decision.Reply.Error != FederationError.None || !Removals(image, command).Any())
+        {
+            return decision;
+        }
+
+        var retired = from removal in Removals(image, command)
+                      let before = ClientRouting.Of(image, removal.Tenant)
+                      let after = before.Routes.WithoutRegions(removal.IsRemoved)
+                      where !ReferenceEquals(after, before.Routes)
+                      select new FederationRecord.ClientsRouted(removal.Tenant, before with { Number = before.Number + 1, Routes = after });
+        return decision with { Records = [.. retired, .. decision.Records] };
+    }
+
+    private static IEnumerable<(string Tenant, Func<string, bool> IsRemoved)> Removals(FederationImage image, FederationCommand command) =>
+        command switch
+        {
+            FederationCommand.ChangeTenant { Regions.Count: > 0 } change => [(change.Tenant, region => !change.Regions.Contains(region))],
+            FederationCommand.RemoveTenantRegion remove => [(remove.Tenant, remove.Region.Equals)],
+            FederationCommand.RemoveRegion remove =>
+                image.Tenants.Tenants.Keys.Select(tenant => (tenant, (Func<string, bool>)remove.Region.Equals)),
+            _ => [],
+        };
 
     private static ClientRouting Ended(FederationImage image, ClientRouting routing, FederationCommand.EndClientChange end, Now now)
     {
@@ -133,8 +155,10 @@ internal static class ClientRules
             return null;
         }
 
+        // A change that runs would bring the default standbys back as it has found them.
         var regions = RegionsOf(image, tenant);
-        return routing.Routes.Targets(regions).Concat(routing.Change?.Next.Targets(regions) ?? []).FirstOrDefault(isRemoved) is { } region
+        var routes = routing.Change is null ? routing.Routes.WithoutRegions(isRemoved) : routing.Routes;
+        return routes.Targets(regions).Concat(routing.Change?.Next.Targets(regions) ?? []).FirstOrDefault(isRemoved) is { } region
             ? $"gateways name {region} to the clients of {tenant}. End these rules first: `fed clients rules --tenant {tenant}` shows them"
             : null;
     }

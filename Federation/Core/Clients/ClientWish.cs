@@ -62,6 +62,12 @@ internal abstract record ClientWish(string? Principal)
     /// <param name="From">Only the switches away from this region; null for all.</param>
     public sealed record Back(string? Principal, string? From) : ClientWish(Principal)
     {
+        /// <summary>
+        /// The principals whose groups return get the region that they leave as their standby, unless they have one. A member may have
+        /// been started with the addresses of that region, and would otherwise run apart from its group after a restart.
+        /// </summary>
+        public bool KeepsGroups { get; init; }
+
         public bool Ends(ClientSwitch rule) => (rule.IsDrill || !IsDrill)
             && !rule.IsReturn && (From ?? rule.From) == rule.From && (Principal is null || rule.Covers(Principal));
 
@@ -95,11 +101,22 @@ internal abstract record ClientWish(string? Principal)
             }
 
             var lasting = after.WithoutReturns().Switches;
-            return after with
+            after = after with
             {
                 Switches = after.Switches.AddRange(returns),
                 Origins = after.Origins.RemoveAll(origin => !lasting.Any(rule => rule.Covers(origin.Principal))),
             };
+            return clients.Where(one => KeepsGroups && one.Client.Groups.Count > 0).Aggregate(after, WithStandby);
+        }
+
+        private ClientRoutes WithStandby(ClientRoutes routes, PlacedClient member)
+        {
+            var principal = member.Client.Principal;
+            var returns = member.Region != From && routes.RegionOf(principal, member.Region) == From;
+            var needsOne = returns && routes.StandbyOf(principal) is null && routes.WithoutReturns().Serves(principal, member.Region);
+            return needsOne && routes.HasRoomFor(principal)
+                ? routes with { Standbys = routes.Standbys.Add(new(principal, From!, member.Region) { IsDefault = true }) }
+                : routes;
         }
     }
 

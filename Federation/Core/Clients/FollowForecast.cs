@@ -26,6 +26,8 @@ internal sealed record ClientOutlook(ClientApplication Client, string Region, st
 {
     public bool FollowsSwitch { get; init; }
 
+    public bool HasStandby { get; init; }
+
     public LossOutcome Loss { get; init; }
 
     /// <summary>Why it would not follow a loss although its tenant's rules ask for that; else null.</summary>
@@ -73,7 +75,7 @@ internal sealed class FollowForecast
         }
 
         var obstacles = ObstaclesIn(_to, client);
-        var outlook = new ClientOutlook(client, _region, _to) { Obstacles = obstacles };
+        var outlook = new ClientOutlook(client, _region, _to) { Obstacles = obstacles, HasStandby = _hasStandby };
         if (client.Software.IsOwn())
         {
             return outlook with { Remarks = ["HTTP and gRPC clients have to call the other region themselves"] };

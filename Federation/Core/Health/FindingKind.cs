@@ -212,6 +212,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind ClientsRegionUnreachable = new(
         "clients-region-unreachable", Severity.Critical, "If the region is lost, run `fed clients switch` with --skip-unreachable.");
 
+    /// <summary>While a tenant's homes are away, several regions process the same records for one of its groups.</summary>
+    public static readonly FindingKind GroupSplit = new(
+        "group-split", Severity.Warning, "Send all members to one region with `fed clients switch`, or stop those of the others.");
+
     /// <summary>A tenant has mirrors, but its applications do not learn their region. Only the doctor finds it.</summary>
     public static readonly FindingKind NoStandby = new("no-standby", Severity.Notice, "Name a standby with `fed clients standby`.");
 

@@ -11,8 +11,12 @@ public abstract partial record FederationCommand
     /// <summary>Begins a change of the routes. Gateways then ask the members of groups to leave.</summary>
     public sealed record ChangeClients(string Tenant, long Number, ClientChange Change) : OfClients(Tenant, Number);
 
-    /// <summary>Gives a new tenant its <see cref="DefaultStandby"/>. It has no clients yet, so nothing has to be handed over.</summary>
-    public sealed record SetDefaultStandby(string Tenant, string Region, string Standby) : OfClients(Tenant, Number: 0);
+    /// <summary>Gives a new tenant or principal its <see cref="DefaultStandby"/>. It has no clients to hand over yet.</summary>
+    public sealed record SetDefaultStandby(string Tenant, string Region, string Standby) : OfClients(Tenant, Number: 0)
+    {
+        /// <summary>Null for all principals.</summary>
+        public string? Principal { get; init; }
+    }
 
     /// <summary>Makes the routes of the running change apply, or gives it up because of a failure.</summary>
     /// <param name="Removed">See <see cref="ClientRouting.Removed"/>.</param>

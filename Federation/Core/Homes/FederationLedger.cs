@@ -57,7 +57,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         var decision = DataRegions.Check(Image, command, members.Decide(MirrorPolicy.Complete(Image, command)));
         decision = SharedCopyRules.Check(Image, command, GrantConflicts.Check(Image, command, decision));
         decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, decision), now);
-        decision = Clients.ClientRules.WithFailover(Image, decision, now);
+        decision = Clients.ClientRules.WithRemoval(Image, command, Clients.ClientRules.WithFailover(Image, decision, now));
         decision = Drills.DrillRules.WithFailover(Image, decision);
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.

@@ -1,5 +1,6 @@
 using Federation.Cli.Tenants;
 using Federation.Control.Quorum;
+using Federation.Control.Tenants.Wishes;
 using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Tests.Unit.Onboarding;
@@ -39,18 +40,68 @@ public sealed class DefaultStandbyTests
         Assert.Contains(problem, Assert.Single(TenantPlannerTests.Plan(Accounts.Ledger(), wish).Problems).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("us", "eu")]
+    [InlineData("eu", "us")]
+    public void Either_of_its_regions_can_be_removed_and_serves_none_of_its_clients_when_it_is_added_again(string removed, string kept)
+    {
+        var ledger = WithDefault();
+
+        ledger.Do(new FederationCommand.RemoveTenantRegion("acme", removed, [], false));
+
+        var routes = ClientRouting.Of(ledger.Image, "acme").Routes;
+        Assert.Equal((kept, kept, null), (routes.RegionOf("shop", kept), routes.RegionOf("shop", removed), routes.SpareOf("shop", kept)));
+        Assert.Equal([kept], routes.Targets(["eu", "us"]));
+        Assert.Null(Assert.Single(TenantExport.Of(ledger.Image, "acme").Tenants).Standbys);
+    }
+
+    [Fact]
+    public void It_does_not_keep_a_region_in_the_federation()
+    {
+        var ledger = WithDefault();
+        ledger.Do(new FederationCommand.RemoveRegion("us", [], false));
+        Assert.Null(ClientRouting.Of(ledger.Image, "acme").Routes.SpareOf("shop", "eu"));
+    }
+
+    [Theory]
+    [InlineData(true, "standbys:\n  - {region: eu, standby: us}\n", Us)]
+    [InlineData(false, "standbys: []\n", null)]
+    public void An_export_has_the_standbys_and_gives_a_new_tenant_the_same(bool hasOne, string text, string? standby)
+    {
+        var ledger = hasOne ? WithDefault() : WithTenant();
+        ledger.Do(new FederationCommand.CreateTopic("acme", "orders", 1, "eu", ["us"], new Dictionary<string, string>()));
+
+        var yaml = TenantYaml.Write(Assert.Single(TenantExport.Of(ledger.Image, "acme").Tenants));
+
+        Assert.Contains(text, yaml, StringComparison.Ordinal);
+        var wish = TenantFile.ParseText("a.yaml", yaml).Tenants[0].Wish;
+        Assert.Empty(TenantPlannerTests.Plan(ledger, wish).Changes);
+        Assert.Equal(standby, TenantPlannerTests.Plan(Accounts.Ledger(), wish).Changes.Find(static one => one.What == "standby")?.After);
+    }
+
     [Fact]
     public void Its_clients_are_served_without_a_lease_so_older_versions_must_not_read_it()
     {
-        var ledger = Accounts.Ledger();
-        ledger.Do(new FederationCommand.CreateTenant("acme", [], null));
-        ledger.Do(new FederationCommand.SetDefaultStandby("acme", "eu", "us"));
-        var routing = ClientRouting.Of(ledger.Image, "acme");
+        var routing = ClientRouting.Of(WithDefault().Image, "acme");
         var named = routing with { Routes = new ClientWish.Standby(null, "eu", "us").ApplyTo(routing.Routes, [], ["eu", "us"]) };
 
         Assert.Equal((false, ControlCodec.SafeDefaults), (routing.Routes.StopsWithLease(), LevelOf(routing)));
         Assert.Equal((true, 1), (named.Routes.StopsWithLease(), LevelOf(named)));
 
         static int LevelOf(ClientRouting routing) => new ControlCodec().LevelOf(new FederationRecord.ClientsRouted("acme", routing));
+    }
+
+    private static FederationLedger WithTenant()
+    {
+        var ledger = Accounts.Ledger();
+        ledger.Do(new FederationCommand.CreateTenant("acme", [], null));
+        return ledger;
+    }
+
+    private static FederationLedger WithDefault()
+    {
+        var ledger = WithTenant();
+        ledger.Do(new FederationCommand.SetDefaultStandby("acme", "eu", "us"));
+        return ledger;
     }
 }

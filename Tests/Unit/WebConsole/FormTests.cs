@@ -107,7 +107,7 @@ public sealed class FormTests
     [Theory]
     [InlineData("failover/start?region=us", "POST /v1/clients/rules?leaveHarmed=true", "action:switch")]
     [InlineData("failover/drain?region=us", "POST /v1/clients/rules?leaveHarmed=true", "action:switch")]
-    [InlineData("failover/back?region=us", "POST /v1/clients/rules", "action:back")]
+    [InlineData("failover/back?region=us", "POST /v1/clients/rules?keepGroups=true", "action:back")]
     public async Task Applications_follow_their_homes(string address, string request, string action)
     {
         _region.Answers["/v1/moves"] = static _ =>

@@ -2,7 +2,6 @@ using Federation.Control.Clients;
 using Federation.Control.Ledger;
 using Federation.Control.Moves;
 using Federation.Core.Clients;
-using Federation.Core.Homes;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Tenants.Wishes;
@@ -11,7 +10,7 @@ namespace Federation.Control.Tenants.Wishes;
 internal sealed class StandbyPlan
 {
     private readonly List<ClientRuleBody> _rules = [];
-    private FederationCommand.SetDefaultStandby? _default;
+    private (string Tenant, ClientStandby Rule)? _default;
 
     /// <summary>Call it after the topics are planned. It changes nothing and does no I/O.</summary>
     /// <param name="wanted">Null if the file does not mention standbys.</param>
@@ -24,7 +23,7 @@ internal sealed class StandbyPlan
         }
         else if (isNew && DefaultStandby.Of(draft.Image, draft.Tenant) is { } rule)
         {
-            plan._default = new(draft.Tenant, rule.Region, rule.Standby);
+            plan._default = (draft.Tenant, rule);
             draft.Note(TenantDraft.Add, "standby", now: Text(rule));
         }
 
@@ -32,28 +31,11 @@ internal sealed class StandbyPlan
     }
 
     /// <summary>Returns a warning if a new tenant has to do without its default standby; otherwise null.</summary>
-    public async Task<string?> SetDefaultAsync(IControlLedger ledger, CancellationToken cancel)
-    {
-        if (_default is null)
-        {
-            return null;
-        }
-
-        string? problem;
-        try
-        {
-            var reply = await ledger.ExecuteAsync(_default, cancel).ConfigureAwait(false);
-            problem = reply.Error == FederationError.None ? null : reply.Message;
-        }
-        catch (IOException e)
-        {
-            // The ledger refuses it during a rolling upgrade, and the tenant works without it.
-            problem = e.Message;
-        }
-
-        return problem is null ? null : $"tenant {_default.Tenant} has no standby: {problem}. "
-            + $"`fed clients standby {_default.Standby} --tenant {_default.Tenant} --region {_default.Region}` adds it";
-    }
+    public async Task<string?> SetDefaultAsync(IControlLedger ledger, CancellationToken cancel) =>
+        _default is var (tenant, rule) && await FirstStandbys.SetAsync(ledger, tenant, rule, cancel).ConfigureAwait(false) is { } problem
+            ? $"tenant {tenant} has no standby: {problem}. "
+                + $"`fed clients standby {rule.Standby} --tenant {tenant} --region {rule.Region}` adds it"
+            : null;
 
     /// <summary>Changes the standbys as `fed clients standby` does. Returns why it has stopped; null if all are changed.</summary>
     public async Task<string?> SetNamedAsync(RegionEffects effects, CancellationToken cancel)
@@ -98,9 +80,10 @@ internal sealed class StandbyPlan
         }
 
         // A principal gets its own rule before the one for all changes, and loses it afterwards. So the latter never moves its clients.
-        var present = ClientRouting.Of(draft.Image, draft.Tenant).Routes.Standbys;
+        // No file has named a principal's default standby, and its clients have the addresses of both regions. So that one stays.
+        var present = ClientRouting.Of(draft.Image, draft.Tenant).Routes.Standbys.RemoveAll(static rule => rule.IsRetired);
         var principals = rules.Select(static rule => rule.Principal).OfType<string>().Append<string?>(null)
-            .Union(present.Select(static rule => rule.Principal));
+            .Union(present.Where(static rule => !rule.IsDefault).Select(static rule => rule.Principal));
         foreach (var principal in principals)
         {
             var (old, rule) = (present.FirstOrDefault(one => one.Principal == principal), rules.Find(one => one.Principal == principal));

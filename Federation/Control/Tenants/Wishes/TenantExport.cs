@@ -1,5 +1,6 @@
 using Federation.Control.Grants;
 using Federation.Core.Bundles;
+using Federation.Core.Clients;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
@@ -82,11 +83,20 @@ internal sealed class TenantExport
             Bundles = _image.BundlesOf(_account.Id.Name) is { IsEmpty: false } bundles ? [.. bundles.Select(Bundle)] : null,
             Credentials = [.. _account.Credentials.Keys],
             Principals = Principals(),
+            Standbys = Standbys(),
             Acls = Acls(),
             AclDefault = AclChanges.Text(_account.Acls.Default),
             Policies = PoliciesOf("") ?? [],
             TopicPolicies = _account.Policies.Keys.Except(topics.Select(static topic => topic.Name!).Append("")).ToDictionary(static topic => topic, topic => PoliciesOf(topic)!),
         };
+    }
+
+    /// <summary>An empty list keeps a tenant that is created from the file from getting a default standby.</summary>
+    private StandbyWish[]? Standbys()
+    {
+        var rules = (_account.Clients?.Routes.Standbys ?? []).Where(static rule => !rule.IsRetired).ToList();
+        return rules is [] && DefaultStandby.Of(_image, _account.Id.Name) is null ? null
+            : [.. rules.Select(static rule => new StandbyWish(rule.Principal, rule.Region, rule.Standby))];
     }
 
     private AclBody[] Acls()

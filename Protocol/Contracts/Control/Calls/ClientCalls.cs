@@ -12,6 +12,9 @@ internal static class ClientCalls
     public static ControlCall<SwitchList> SetRule(ClientRuleBody body) =>
         ControlCall.Post($"/v1/clients/rules", SwitchJson.Default.SwitchList).WithBody(body, SwitchJson.Default.ClientRuleBody);
 
+    /// <summary>The way back that ends a failback.</summary>
+    public static ControlCall<SwitchList> Failback(ClientRuleBody back) => SetRule(back).With("keepGroups", true);
+
     /// <summary>The switch that follows a drain or a failover.</summary>
     public static ControlCall<SwitchList> Follow(MoveBody move) =>
         ControlCall.Post($"/v1/clients/rules", SwitchJson.Default.SwitchList).With("leaveHarmed", true)

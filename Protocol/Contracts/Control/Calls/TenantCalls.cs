@@ -12,9 +12,9 @@ internal static class TenantCalls
     public static ControlCall<TenantClientList> Clients(string tenant) =>
         ControlCall.Get($"/v1/tenants/{tenant}/clients", TenantJson.Default.TenantClientList);
 
-    public static ControlCall<OnboardingResource> Onboard(OnboardTenantBody body) =>
+    public static ControlCall<OnboardingResource> Onboard(OnboardTenantBody body, bool hasStandby) =>
         ControlCall.Post($"/v1/onboardings", OnboardingJson.Default.OnboardingResource).With("steps", true).With("registries", true)
-            .With("records", true).WithBody(body, OnboardingJson.Default.OnboardTenantBody)
+            .With("records", true).With("standby", hasStandby).WithBody(body, OnboardingJson.Default.OnboardTenantBody)
             .Regional(body.Topics?.Any(static topic => topic.Home is null) == true);
 
     public static ControlCall<OnboardingStateResource> Onboarding(string tenant) =>

@@ -62,7 +62,7 @@ public sealed class DistantRegions : IAsyncDisposable
         var file = Path.Combine(_folder!, $"{tenant}.yaml");
         await File.WriteAllTextAsync(file, $"tenant: {tenant}\nregions: [eu, us, ap]\nstandbys: []\n{contents}");
         await FedAsync("apply", "--file", file);
-        var credential = await FedAsync("credential", "create", "app", "--tenant", tenant, "-o", "json");
+        var credential = await FedAsync("credential", "create", "app", "--tenant", tenant, "--no-standby", "-o", "json");
         return JsonSerializer.Deserialize<IssuedCredential>(credential, JsonSerializerOptions.Web)!;
     }
 

@@ -11,6 +11,11 @@ namespace Broker.Core.Cleaning;
 /// <param name="NowMs">The time by which records expire, ms since the epoch.</param>
 public sealed record CompactionInput(LogSettings Settings, long FirstDirtyOffset, long NowMs)
 {
+    /// <summary>
+    /// The time from which delete.retention.ms counts for new tombstones. <see cref="NowMs"/> may be behind it, and catch up at once.
+    /// </summary>
+    public long WallMs { get; init; } = NowMs;
+
     /// <summary>Whether tombstones and markers may be removed. False while a replica may not have them yet.</summary>
     public bool MayExpire { get; init; } = true;
 
@@ -34,7 +39,7 @@ public sealed record CompactionInput(LogSettings Settings, long FirstDirtyOffset
 public sealed class Compaction(CompactionInput input, TransactionScan transactions, LastBatches lastBatches, OffsetMap map)
 {
     private readonly long _stableEnd = input.Bug == CleaningBug.OpenTransactionsReplace ? long.MaxValue : transactions.StableEnd;
-    private readonly long _newHorizonMs = input.NowMs + (long)input.Settings.DeleteRetention.TotalMilliseconds;
+    private readonly long _newHorizonMs = Math.Max(input.NowMs, input.WallMs) + (long)input.Settings.DeleteRetention.TotalMilliseconds;
     private readonly List<int> _kept = [];
 
     // The producers whose present transaction still has a batch in the result.

@@ -6,13 +6,15 @@ namespace Broker.Core.Expiry;
 /// <summary>
 /// Decides by which time records, committed offsets and producers expire. This is the wall clock, unless the clock has jumped forward by more than
 /// <see cref="Limits.MaxClockJumpMs"/>: it may be wrong, and a correction does not bring back what was deleted. Then they expire as if the clock had not jumped, until
-/// it is corrected, or until <see cref="Limits.ClockCorrectionMs"/> have passed. After that, the clock counts as right, as it is if the machine was suspended.
+/// it is corrected, or until <see cref="Limits.ClockCorrectionMs"/> have passed. After that, the clock counts as right,
+/// as it is if the broker was stopped for so long.
 /// Owned by the host that reads the clocks.
 /// </summary>
-/// <param name="start">The time when the broker starts. It counts as right.</param>
-public sealed class ExpiryTime(Now start)
+/// <param name="start">The time when the broker starts.</param>
+/// <param name="storedMs">The last time by which data expired before the start. The time since then counts as a jump.</param>
+public sealed class ExpiryTime(Now start, long? storedMs = null)
 {
-    private Now _right = start;
+    private Now _right = start with { WallMs = Math.Min(start.WallMs, storedMs ?? long.MaxValue) };
 
     /// <summary>The jump after which the clock may be wrong; null if the clock counts as right.</summary>
     public ClockJump? Jump { get; private set; }

@@ -37,6 +37,7 @@ internal sealed class PartitionCleaning(Partition partition) : PartitionPart(par
 
         var input = new CompactionInput(Topic.Settings, log.Cleaned.Current.FirstDirtyOffset, Services.ExpiryClock.NowMs)
         {
+            WallMs = Services.WallMs,
             MayExpire = MayExpire(budget.Bug),
             AbortedForgottenTo = _abortedForgottenTo,
             Producers = Partition.DescribeProducers().Producers,

@@ -26,7 +26,7 @@ internal sealed record PartitionServices(
     public BrokerLease Lease { get; } = new(Options.Clock);
 
     /// <summary>The clock by which records and producers expire.</summary>
-    public ExpiryClock ExpiryClock { get; } = new(Options.Clock, Options.Logger);
+    public ExpiryClock ExpiryClock { get; } = new(Options.Clock, Options.Logger, new(Storage, Directory.Path));
 
     /// <summary>The removed records that may have been acknowledged.</summary>
     public KeptRecords Kept { get; } = new(Storage, Directory.Path);

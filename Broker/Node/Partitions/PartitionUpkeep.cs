@@ -112,6 +112,7 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
         }
 
         Checkpoint();
+        services.ExpiryClock.Store();
         services.Journal.Tick();
         services.Refusals.OnRound();
         if (isUnload)

@@ -39,6 +39,9 @@ internal static class LogNames
     /// <summary>What truncations have removed from a tiered log. Kafka has no such file, and ignores it.</summary>
     public const string RemovedRecords = "removed-records";
 
+    /// <summary>See <see cref="ExpiryTimeFile"/>. Kafka has no such file, and ignores it.</summary>
+    public const string ExpiryTime = "expiry-time";
+
     private const int OffsetDigits = 20;
     private const int MaxFileNameBytes = 255;
 

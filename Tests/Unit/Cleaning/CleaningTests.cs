@@ -56,6 +56,18 @@ public class CleaningTests
     }
 
     [Fact]
+    public async Task A_tombstone_stays_for_delete_retention_although_it_is_found_after_a_jump_of_the_clock()
+    {
+        await using var world = new PartitionWorld(settings: Settings);
+        await world.WriteAsync("a=1", "a", "c=1");
+        world.Time.Error = TimeSpan.FromDays(100);
+        world.Clean();
+        world.Time.Now += TimeSpan.FromMinutes(61);
+        world.Clean();
+        Assert.Equal("a c=1", world.Text());
+    }
+
+    [Fact]
     public async Task A_tombstone_stays_while_a_replica_is_out_of_sync()
     {
         await using var world = new PartitionWorld(settings: Settings);

@@ -138,6 +138,32 @@ public class RetentionAndTimeTests
     }
 
     [Fact]
+    public async Task A_broker_that_starts_with_a_wrong_clock_deletes_nothing_although_it_starts_again()
+    {
+        await using var world = new PartitionWorld(settings: new LogSettings { RetentionAge = TimeSpan.FromDays(7) });
+        await world.AppendAsync(PartitionWorld.Batch(timestampMs: world.Time.Now.ToUnixTimeMilliseconds()));
+        world.Table.RunUpkeep();
+        await world.DisposeAsync();
+
+        world.Time.Error = TimeSpan.FromDays(100);
+        Assert.Equal(0, await StartAfterAsync(TimeSpan.FromMinutes(50)));
+        Assert.Equal(0, await StartAfterAsync(TimeSpan.FromMinutes(50)));
+
+        // The broker may have been stopped for so long.
+        Assert.Equal(1, await StartAfterAsync(TimeSpan.FromMinutes(61)));
+
+        async Task<long> StartAfterAsync(TimeSpan running)
+        {
+            await using var again = new PartitionWorld(world.Disk, settings: world.Settings, time: world.Time);
+            Assert.Equal(1, again.Partition.LogEndOffset);
+            again.Table.RunUpkeep();
+            world.Time.Now += running;
+            again.Table.RunUpkeep();
+            return again.Partition.LogStartOffset;
+        }
+    }
+
+    [Fact]
     public async Task Records_without_timestamps_go_by_when_they_were_written()
     {
         var time = new ManualTime { Now = DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_000) };

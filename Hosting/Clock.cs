@@ -8,7 +8,7 @@ public sealed class Clock(TimeProvider provider)
     private readonly double _ticksPerStamp = (double)TimeSpan.TicksPerSecond / provider.TimestampFrequency;
 
     /// <summary>The machine's own clock.</summary>
-    public static Clock System { get; } = new(TimeProvider.System);
+    public static Clock System { get; } = new(MachineTime.Create());
 
     /// <summary>The provider, for delays.</summary>
     public TimeProvider Provider => provider;

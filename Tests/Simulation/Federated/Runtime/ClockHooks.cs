@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Hosting;
 
 namespace Tests.Simulation.Federated.Runtime;
 
@@ -12,6 +13,9 @@ internal static class ClockHooks
 
     [Hook(typeof(Stopwatch), nameof(Stopwatch.GetTimestamp))]
     public static long Timestamp() => TickCount() * (Stopwatch.Frequency / 1000);
+
+    [Hook(typeof(MachineTime), nameof(MachineTime.GetTimestamp))]
+    public static long MachineTimestamp(object time) => TickCount() * 1_000_000;
 
     [Hook(typeof(Environment), "get_TickCount64")]
     public static long TickCount() => UptimeMs + Scheduler.Current.ReadClock();

@@ -367,9 +367,16 @@ public static class Limits
 
     /// <summary>
     /// Producers that one partition remembers. Kafka has no bound and can be filled with producer ids that are used once; beyond it the one
-    /// that was silent for longest is forgotten, so only its retries are no longer recognised. 100,000 are some 30 MB.
+    /// that was silent for longest is forgotten, so only its retries are no longer recognised. 100,000 are some 35 MB. The partition
+    /// remembers as many idempotency keys besides.
     /// </summary>
     public const int MaxProducersPerPartition = 100_000;
+
+    /// <summary>
+    /// How long a partition remembers an idempotency key at any rate of requests, in milliseconds. It refuses new keys rather than forget
+    /// one earlier. Kafka's producers retry for as long (delivery.timeout.ms).
+    /// </summary>
+    public const int MinIdempotencyKeyMs = 120_000;
 
     /// <summary>Pairs of a producer and a partition whose sequences move with a topic to Apache Kafka. The latest writers count.</summary>
     public const int MaxMovedSequencesPerTopic = 10_000;

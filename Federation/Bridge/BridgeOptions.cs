@@ -78,8 +78,11 @@ public sealed record BridgeOptions
     /// <summary>Returns whether a tenant's name for a topic is the plain name of one that several regions write to.</summary>
     public Func<string, string, bool> IsActiveActive { get; init; } = static (_, _) => false;
 
-    /// <summary>Returns whether the home of a tenant's topic can be searched for an idempotency key, and all gateways do that.</summary>
-    public Func<string, string, bool> FindsKeys { get; init; } = static (_, _) => false;
+    /// <summary>Returns whether all gateways search a topic's home for an idempotency key.</summary>
+    public Func<bool> FindsKeys { get; init; } = static () => false;
+
+    /// <summary>Returns whether the home of a tenant's topic is Apache Kafka.</summary>
+    public Func<string, string, bool> IsHomeOnKafka { get; init; } = static (_, _) => false;
 
     /// <summary>Returns the doctor's findings that a tenant's client may see; null: the route is not served.</summary>
     public Func<Audience, CancellationToken, Task<DoctorReport>>? Examine { get; init; }

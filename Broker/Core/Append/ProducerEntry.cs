@@ -43,18 +43,14 @@ internal sealed class ProducerEntry(long producerId)
     /// <summary>The open transaction's place in <see cref="UnstableTransactions"/>.</summary>
     public LinkedListNode<ProducerEntry>? OpenNode { get; set; }
 
-    /// <summary>Its place among the entries of idempotency keys; null for other producers.</summary>
-    public LinkedListNode<ProducerEntry>? KeyNode { get; set; }
+    /// <summary>Its place among the producers, or among the idempotency keys, in the order of their last writes.</summary>
+    public LinkedListNode<ProducerEntry>? OrderNode { get; set; }
 
     /// <summary>Offset of the last transaction marker, or -1. This entry does not know the producer's state before the marker.</summary>
     public long MarkerOffset { get; set; } = -1;
 
     /// <summary>Epoch of the coordinator that wrote the last marker; -1 when not known.</summary>
     public int CoordinatorEpoch { get; set; } = -1;
-
-    public ProducerEntry? Earlier { get; set; }
-
-    public ProducerEntry? Later { get; set; }
 
     /// <summary>Sequence of the last record; -1 when none is known in this epoch.</summary>
     public int LastSequence => BatchCount == 0 ? -1 : Batch(BatchCount - 1).LastSequence;

@@ -20,7 +20,9 @@ public sealed class ProducerStates
 
     private readonly UnstableTransactions _unstable = new();
 
-    // The entries of idempotency keys, the oldest first.
+    // Both in the order in which they were last heard of. Each request with an idempotency key adds an entry, so keys have their own
+    // bound: neither kind displaces the other.
+    private readonly LinkedList<ProducerEntry> _producers = new();
     private readonly LinkedList<ProducerEntry> _keys = new();
 
     // For unknown producers whose transactions are being verified: the lowest sequence that they have sent.
@@ -33,17 +35,13 @@ public sealed class ProducerStates
     private int _skippedSince;
     private long _skipped;
 
-    // The producers in the order in which they were last heard of, linked through the entries.
-    private ProducerEntry? _earliest;
-    private ProducerEntry? _latest;
-
     /// <param name="expiration">producer.id.expiration.ms: a producer that was silent for so long is forgotten.</param>
     public ProducerStates(TimeSpan expiration) => Expiration = expiration;
 
     /// <summary>How long a silent producer is remembered.</summary>
     public TimeSpan Expiration { get; set; }
 
-    /// <summary>Producers that are remembered. Beyond <see cref="Limits.MaxProducersPerPartition"/>, those without an open transaction are forgotten.</summary>
+    /// <summary>Producers and idempotency keys that are remembered. Each kind has <see cref="Limits.MaxProducersPerPartition"/>.</summary>
     public int Count => _entries.Count;
 
     /// <summary>Whether a new object would give the same answers.</summary>
@@ -149,6 +147,16 @@ public sealed class ProducerStates
         var why = $"producer {batch.ProducerId} is unknown, and has to send its batches up to sequence {batch.BaseSequence} again";
         return Refuse(error, why) with { IsLogUnwritten = error == ErrorCode.OutOfOrderSequenceNumber };
     }
+
+    /// <summary>Refuses a new idempotency key that would displace one which its client may still repeat.</summary>
+    /// <param name="nowMs">The clock may have been set back since the oldest key was stored.</param>
+    public ProducerVerdict CheckRoomForKey(long nowMs) =>
+        _keys.Count >= Limits.MaxProducersPerPartition && Math.Abs(nowMs - _keys.First!.Value.LastSeenMs) < Limits.MinIdempotencyKeyMs
+            ? Refuse(
+                ErrorCode.ThrottlingQuotaExceeded,
+                $"the partition has got {_keys.Count} idempotency keys within {Limits.MinIdempotencyKeyMs / 1000} s, and has no room for "
+                + "more. Send more records in each request, or add partitions")
+            : ProducerVerdict.Append;
 
     /// <summary>Whether a marker is appended or refused: INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED. A repeated marker is appended again.</summary>
     public ProducerVerdict CheckMarker(in MarkerWrite marker) => TransactionRules.CheckMarker(marker, _entries.GetValueOrDefault(marker.ProducerId));
@@ -270,20 +278,12 @@ public sealed class ProducerStates
     public int Expire(long nowMs)
     {
         var silentMs = Expiration.Ticks / TimeSpan.TicksPerMillisecond;
-        var forgotten = 0;
-        for (var entry = _earliest; entry is not null && nowMs - entry.LastSeenMs >= silentMs;)
-        {
-            var later = entry.Later;
-            if (entry.OpenTransactionOffset < 0)
-            {
-                Forget(entry);
-                forgotten++;
-            }
+        var silent = SilentIn(_keys).Concat(SilentIn(_producers)).Where(static entry => entry.OpenTransactionOffset < 0).ToList();
+        silent.ForEach(Forget);
+        return silent.Count;
 
-            entry = later;
-        }
-
-        return forgotten;
+        IEnumerable<ProducerEntry> SilentIn(LinkedList<ProducerEntry> order) =>
+            order.TakeWhile(entry => nowMs - entry.LastSeenMs >= silentMs);
     }
 
     /// <summary>Forgets the batches that reach an offset, because the log is truncated there.</summary>
@@ -300,16 +300,13 @@ public sealed class ProducerStates
         EndOffset = endOffset;
         _unstable.TruncateTo(endOffset);
         var isComplete = Aborted.TruncateTo(endOffset);
-        for (var entry = _earliest; entry is not null;)
+        foreach (var entry in _keys.Concat(_producers).ToList())
         {
-            var later = entry.Later;
             if (!entry.TruncateTo(endOffset, _unstable))
             {
                 Forget(entry);
                 isComplete = false;
             }
-
-            entry = later;
         }
 
         return isComplete;
@@ -319,13 +316,13 @@ public sealed class ProducerStates
     public void Clear()
     {
         _entries.Clear();
+        _producers.Clear();
         _keys.Clear();
         _returning.Clear();
         _firstSequences.Clear();
         _unstable.Clear();
         Aborted.Clear();
         _forgottenMarkerOffset = -1;
-        _earliest = _latest = null;
         _skipped = 0;
         EndOffset = 0;
     }
@@ -350,7 +347,6 @@ public sealed class ProducerStates
             if (_entries.TryAdd(entry.ProducerId, entry))
             {
                 Link(entry);
-                Shrink();
             }
         }
 
@@ -366,11 +362,11 @@ public sealed class ProducerStates
     /// <summary>The sequence number of a producer's last record; -1 if the producer is not known.</summary>
     public int LastSequenceOf(long producerId) => _entries.GetValueOrDefault(producerId)?.LastSequence ?? -1;
 
-    /// <summary>What is known of each producer, the one that was silent longest first (KIP-664).</summary>
+    /// <summary>What is known of each idempotency key and then of each producer, the one that was silent longest first (KIP-664).</summary>
     public List<ActiveProducer> Describe()
     {
         var all = new List<ActiveProducer>(_entries.Count);
-        for (var entry = _earliest; entry is not null; entry = entry.Later)
+        foreach (var entry in _keys.Concat(_producers))
         {
             all.Add(new(entry.ProducerId, entry.Epoch, entry.LastSequence, entry.LastTimestamp, entry.CoordinatorEpoch, entry.OpenTransactionOffset)
             {
@@ -478,36 +474,31 @@ public sealed class ProducerStates
             _entries.Add(producerId, entry);
             _firstSequences.Remove(producerId);
             Link(entry);
-            Shrink();
         }
-        else if (entry != _latest)
+        else if (entry.OrderNode is { Next: not null, List: { } order } node)
         {
-            Unlink(entry);
-            Link(entry);
+            order.Remove(node);
+            order.AddLast(node);
         }
 
         entry.LastSeenMs = nowMs;
         return entry;
     }
 
-    private void Shrink()
+    /// <summary>Adds an entry as the latest of its kind, and forgets the earliest ones above the bound.</summary>
+    private void Link(ProducerEntry entry)
     {
-        // Each request with a key adds an entry, so keys would soon displace all producers that are waiting to retry a batch.
-        if (_entries.Count > Limits.MaxProducersPerPartition && _keys.Count > Limits.MaxProducersPerPartition / 2
-            && _keys.First!.Value is { OpenTransactionOffset: < 0 } oldest)
+        var order = KeyedProducerIds.Has(entry.ProducerId) ? _keys : _producers;
+        entry.OrderNode = order.AddLast(entry);
+        for (var node = order.First!; order.Count > Limits.MaxProducersPerPartition && node != order.Last;)
         {
-            Forget(oldest);
-        }
-
-        for (var entry = _earliest!; _entries.Count > Limits.MaxProducersPerPartition && entry != _latest;)
-        {
-            var later = entry.Later!;
-            if (entry.OpenTransactionOffset < 0)
+            var later = node.Next!;
+            if (node.Value.OpenTransactionOffset < 0)
             {
-                Forget(entry);
+                Forget(node.Value);
             }
 
-            entry = later;
+            node = later;
         }
     }
 
@@ -516,49 +507,6 @@ public sealed class ProducerStates
         _entries.Remove(entry.ProducerId);
         _unstable.Close(entry);
         _forgottenMarkerOffset = Math.Max(_forgottenMarkerOffset, entry.MarkerOffset);
-        Unlink(entry);
-    }
-
-    private void Link(ProducerEntry entry)
-    {
-        entry.KeyNode = KeyedProducerIds.Has(entry.ProducerId) ? _keys.AddLast(entry) : null;
-        entry.Earlier = _latest;
-        entry.Later = null;
-        if (_latest is null)
-        {
-            _earliest = entry;
-        }
-        else
-        {
-            _latest.Later = entry;
-        }
-
-        _latest = entry;
-    }
-
-    private void Unlink(ProducerEntry entry)
-    {
-        if (entry.KeyNode is { } key)
-        {
-            _keys.Remove(key);
-        }
-
-        if (entry.Earlier is null)
-        {
-            _earliest = entry.Later;
-        }
-        else
-        {
-            entry.Earlier.Later = entry.Later;
-        }
-
-        if (entry.Later is null)
-        {
-            _latest = entry.Earlier;
-        }
-        else
-        {
-            entry.Later.Earlier = entry.Earlier;
-        }
+        entry.OrderNode!.List!.Remove(entry.OrderNode);
     }
 }

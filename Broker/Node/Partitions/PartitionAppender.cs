@@ -2,6 +2,7 @@ using Broker.Core.Append;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
 using Broker.Node.Storage;
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Records;
 
@@ -202,6 +203,11 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
             if (sender == Sender.Producer && producer is { HasProducerId: true, BaseSequence: > 0 } && verdict.IsAppend)
             {
                 verdict = Log.EnsureProducers(settings).CheckFirst(producer, isLogUnwritten: log.NextOffset == 0);
+            }
+
+            if (sender == Sender.Producer && verdict.IsAppend && KeyedProducerIds.Has(producer.ProducerId))
+            {
+                verdict = Log.EnsureProducers(settings).CheckRoomForKey(Services.WallMs);
             }
 
             if (!verdict.IsAppend)

@@ -13,7 +13,7 @@ internal static class FirstAttempt
 {
     /// <summary>
     /// The number that a stored attempt has used, or else the present one. Null if the request has to use the plain sequence number.
-    /// Throws <see cref="ProblemException"/> if a partition that may have the key does not answer.
+    /// Throws <see cref="ProblemException"/> if a partition that may have the key does not answer, or if there are too many.
     /// </summary>
     /// <param name="known">How many partitions the topic has at least.</param>
     public static async Task<int?> PartitionsAsync(
@@ -21,7 +21,9 @@ internal static class FirstAttempt
     {
         if (known > KeyedProducer.MaxPartitions)
         {
-            return null;
+            throw ProblemKind.Refused.Error(
+                $"{TopicCalls.Describe(topic)} has more than {KeyedProducer.MaxPartitions} partitions, so a request with an idempotency "
+                + "key has to name the partition of each record");
         }
 
         var request = new DescribeProducersRequest

@@ -26,6 +26,9 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
 
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>Apache Kafka forgets a producer 24 hours after its records' timestamp. The rest allows for clocks that differ.</summary>
+    private static readonly TimeSpan MaxKeyedAgeOnKafka = TimeSpan.FromHours(23);
+
     // Large arrays are expensive to collect, so their memory is used again.
     private static readonly ConcurrentQueue<RecordBatchBuilder> FreeBuilders = new();
 
@@ -73,13 +76,22 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
     /// <summary>The queue for a request with a key, and the number of partitions over which it divides its records.</summary>
     private async Task<(WriteQueue Queue, int Partitions)> QueueOfAsync(Write write, KeyedProducer keyed, CancellationToken cancel)
     {
+        var (options, oldestMs) = (session.Services.Options, write.TimestampMs - (long)MaxKeyedAgeOnKafka.TotalMilliseconds);
+        var isOnKafka = options.IsHomeOnKafka(session.Tenant, topic);
+        if (isOnKafka && write.Records.Any(record => record.TimestampMs < oldestMs))
+        {
+            throw ProblemKind.Refused.Error(
+                $"{TopicCalls.Describe(topic)} is on Apache Kafka, which cannot remember the idempotency key of a record with a timestamp "
+                + $"older than {MaxKeyedAgeOnKafka.TotalHours} hours. Leave out the timestamp or the key");
+        }
+
         if (write.Records.All(static record => record.Partition is not null))
         {
             return (new(topic, keyed), Partitions);
         }
 
         // On the connection of the writes, the question would hold up all others until the home has answered.
-        var first = !session.Services.Options.FindsKeys(session.Tenant, topic) ? null : await session.AskAsync(
+        var first = isOnKafka || !options.FindsKeys() ? null : await session.AskAsync(
             connection => FirstAttempt.PartitionsAsync(connection, topic, Partitions, keyed, cancel), cancel, isPatient: true)
             .ConfigureAwait(false);
         var count = first ?? Partitions;

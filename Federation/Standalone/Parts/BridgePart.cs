@@ -40,7 +40,8 @@ internal sealed class BridgePart : IRegionPart
             SecureConnections = context.Federation.SecureConnections,
             IsMirror = IsMirror,
             HasHostAcls = tenant => context.Ledger.Image.Tenants.Find(tenant)?.Acls.NamesHosts != false,
-            FindsKeys = (tenant, topic) => context.Ledger.HasSafeDefaults && !IsHomeOnKafka(tenant, topic),
+            FindsKeys = () => context.Ledger.HasSafeDefaults,
+            IsHomeOnKafka = IsHomeOnKafka,
             IsActiveActive = (tenant, topic) =>
                 context.Ledger.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, topic)) is { Regions.Length: > 1 },
             Examine = context.Federation.Control.Doctor.ExamineAsync,

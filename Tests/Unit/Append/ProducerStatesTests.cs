@@ -257,9 +257,9 @@ public class ProducerStatesTests
             Append(Keyed(i), i);
         }
 
-        Assert.Equal(Limits.MaxProducersPerPartition, _states.Count);
+        Assert.Equal(Limits.MaxProducersPerPartition + 1, _states.Count);
         Assert.False(_states.Check(Batch()).IsAppend);
-        Assert.Equal((true, false), (_states.Check(Keyed(2)).IsAppend, _states.Check(Keyed(3)).IsAppend));
+        Assert.Equal((true, false), (_states.Check(Keyed(1)).IsAppend, _states.Check(Keyed(2)).IsAppend));
     }
 
     private static ProducerBatch Batch(int sequence = 0, int records = 1, short epoch = 0, long producer = 5, long timestamp = 1) =>

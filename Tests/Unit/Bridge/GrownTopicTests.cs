@@ -1,3 +1,5 @@
+using Federation.Bridge;
+using Federation.Bridge.Writing;
 using Federation.Core.Routing;
 using Kernel;
 
@@ -28,6 +30,31 @@ public sealed class GrownTopicTests(BridgeWorld world)
         var ends = await Task.WhenAll(Enumerable.Range(0, 4).Select(async partition =>
             (int)(await world.Eu.GetAsync($"topics/{topic}/partitions/{partition}/offsets")).Ok()["end_offset"]!));
         Assert.Equal(2 * Keys * 4, ends.Sum());
+    }
+
+    [Fact]
+    public async Task A_key_is_refused_if_the_topic_has_more_partitions_than_it_can_name()
+    {
+        var refusal = await Assert.ThrowsAsync<ProblemException>(() => FirstAttempt.PartitionsAsync(
+            null!, "wide", KeyedProducer.MaxPartitions + 1, new("app", "key", [0, 0, 0, 0]), CancellationToken.None));
+        Assert.Equal(ProblemKind.Refused, refusal.Problem.Kind);
+    }
+
+    [Fact]
+    public async Task A_key_is_refused_if_Apache_Kafka_would_forget_it_because_of_an_old_timestamp()
+    {
+        var topic = await world.TopicAsync(1);
+        await using var own = await OwnBridge.StartAsync(
+            world.Port(19092), static options => options with { IsHomeOnKafka = static (_, _) => true });
+        Assert.Equal("400 40002 refused", (await PostAsync(hoursAgo: 24, ("Idempotency-Key", "old"))).Error);
+        Assert.Equal(0, (int)(await PostAsync(hoursAgo: 22, ("Idempotency-Key", "recent"))).Ok()["offsets"]![0]!["offset"]!);
+        (await PostAsync(hoursAgo: 24)).Ok();
+
+        Task<Reply> PostAsync(int hoursAgo, params (string, string)[] headers)
+        {
+            var timestamp = DateTimeOffset.UtcNow.AddHours(-hoursAgo).ToUnixTimeMilliseconds();
+            return own.Client.V2Async(topic, "json", $$"""{"records":[{"value":1,"timestamp":{{timestamp}}}]}""", headers);
+        }
     }
 
     [Theory]

@@ -95,7 +95,7 @@ internal static class ConsumeCommand
         // A search finds the same records in a terminal, in a pipe and in the console.
         var showsDates = parsed.GetValue(Dates) is { } dates
             ? dates == "iso" : isTerminal || format == RecordPrinter.Text || search is not null;
-        var run = new ConsumeRun(access, StandardOutput.Open(), say)
+        var run = new ConsumeRun(access, group is null ? StandardOutput.Open() : StandardOutput.OpenConfirmed(cancel), say)
         {
             Format = format, IsTerminal = isTerminal, Style = showsDates ? AvroJson.PlainWithDates : AvroJson.Plain,
             Search = search, MaxCount = count ?? long.MaxValue, IsOfAllRegions = parsed.GetValue(AllRegions),
@@ -107,6 +107,11 @@ internal static class ConsumeCommand
         catch (IOException e) when (StandardOutput.IsClosed(e))
         {
             // As in `fed consume | head`.
+            if (group is not null)
+            {
+                say($"the output was not read to its end, so group {group} gets the last records again. --count reads and commits a part");
+            }
+
             return ExitCode.Ok;
         }
 

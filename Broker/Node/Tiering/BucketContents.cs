@@ -1,3 +1,4 @@
+using Broker.Core.Append;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
 using Broker.Core.Tiering;
@@ -14,9 +15,16 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
     // For topics, and again for the partitions of each.
     private const int AtOnce = 8;
 
+    // By default, the bucket has each record after 7 days (segment.ms). So older transactions are whole.
+    private const int DaysOfTransactions = 8;
+
+    // A home that repairs itself asks for its topics, and does not need to know of transactions.
+    private bool _findsTransactions;
+
     /// <param name="topics">Null for all.</param>
     public async Task<List<BucketTopic>> ReadAsync(IEnumerable<Guid>? topics)
     {
+        _findsTransactions = topics is null;
         var ids = topics?.Distinct() ?? (await store.ListFoldersAsync(RemoteKeys.Topics, cancel).ConfigureAwait(false)).Select(RemoteKeys.TopicOf).OfType<Guid>();
         return [.. (await ForEachAsync([.. ids], ReadAsync).ConfigureAwait(false)).OfType<BucketTopic>()];
     }
@@ -106,8 +114,31 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
             // A log can continue only where an index has the producers' state, or can be computed.
             var usable = manifest.Segments.LastOrDefault(segment => keys.Contains(RemoteKeys.Records(log, segment.Name)) || keys.Contains(RemoteKeys.Index(log, segment.Name)));
             described.EndOffset = usable?.EndOffset ?? manifest.StartOffset;
+            described.HasTransactions = _findsTransactions && await HasTransactionsAsync(manifest, keys).ConfigureAwait(false);
         }
 
         return (log.Partition, manifest, described);
+    }
+
+    /// <summary>An index has the producers of the day before it, so one for each day is enough. A damaged one may have any.</summary>
+    private async Task<bool> HasTransactionsAsync(RemoteManifest manifest, HashSet<string> keys)
+    {
+        var indexes = manifest.Segments.Reverse()
+            .Select(segment => (Key: RemoteKeys.Index(manifest.Log, segment.Name), segment.EndOffset, segment.NewestMs))
+            .Where(index => keys.Contains(index.Key))
+            .DistinctBy(static index => index.NewestMs / TimeSpan.MillisecondsPerDay);
+        foreach (var (key, endOffset, _) in indexes.Take(DaysOfTransactions))
+        {
+            var producers = new ProducerStates(TimeSpan.MaxValue);
+            if (await store.GetAsync(key, cancel).ConfigureAwait(false) is not { } stored
+                || RemoteIndex.TryRead(stored.Content) is not { } index
+                || !producers.TryLoad(index.ProducersAfter, endOffset, nowMs: 0)
+                || producers.Describe().Exists(static producer => producer.MarkerOffset >= 0 || producer.OpenTransactionOffset >= 0))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 }

@@ -14,15 +14,17 @@ internal static class RestoreChange
         {
             Cluster = cluster,
             Tenant = form.Text("tenant", "Tenant", "Empty: all tenants, or demo if you name topics."),
-            Topics = form.Words("topics", "Topics", "Names or ids. Empty: all that the cluster lacks.", "orders, refunds"),
+            Topics = form.Words("topics", "Topics", "Names or ids. Empty: all federated ones that the cluster lacks.", "orders, refunds"),
             TakeOver = form.Check("take-over", "Take the bucket over", "The cluster that has it now must be lost for good."),
+            SplitTransactions = form.Check(
+                "split-transactions", "Also restore topics with transactions", "The bucket may have only a part of the last ones."),
         };
         const string Description = "This rebuilds lost topics from the bucket, at their original offsets. Records that were not uploaded "
             + "are lost, and new records get their offsets. Reset the offsets of groups afterwards.";
         return new($"Restore topics of {cluster}", Description, "Restore topics", Address.Cluster(cluster))
         {
             Command = new FedCommand("restore", body.Topics ?? []).With("--cluster", cluster).With("--tenant", body.Tenant)
-                .WithFlag("--take-over", body.TakeOver),
+                .WithFlag("--take-over", body.TakeOver).WithFlag("--split-transactions", body.SplitTransactions),
             IsOfFederation = true,
             Confirmation = cluster,
             Preview = () => SendAsync(visit, body with { DryRun = true }),

@@ -50,7 +50,7 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
 
         // The bucket may still have objects of a tenant that lives on another cluster now.
         bucket.Topics.RemoveAll(topic => QualifiedName.Parse(topic.Name).Tenant is { Length: > 0 } tenant && !image.Holds(tenant));
-        var steps = Choose(await PlanAsync(bucket, names, cancel).ConfigureAwait(false), names, body.Tenant);
+        var steps = Choose(await PlanAsync(bucket, body, cancel).ConfigureAwait(false), names, body.Tenant);
         if (!body.DryRun)
         {
             if (bucket.OtherOwner is { } owner)
@@ -96,9 +96,14 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
             : steps.FindAll(step => names.Length == 0 || Array.Exists(names, name => IsNamed(step, name)));
     }
 
-    private async Task<List<RestoreStep>> PlanAsync(DescribeBucketResponse bucket, string[] chosen, CancellationToken cancel)
+    private async Task<List<RestoreStep>> PlanAsync(DescribeBucketResponse bucket, RestoreBody body, CancellationToken cancel)
     {
-        var plan = new RestorePlan(region, ledger.Image, bucket, isTenant);
+        var chosen = body.Topics ?? [];
+        var plan = new RestorePlan(region, ledger.Image, bucket, isTenant)
+        {
+            AreTopicsNamed = chosen.Length > 0,
+            SplitsTransactions = body.SplitTransactions,
+        };
         var others = plan.Questions.Select(ids => (Region: ids.Key, Answer: AskAsync(ids.Key, [.. ids], cancel))).ToList();
         var own = await cluster.ReadReplicasAsync(plan.Ids, cancel).ConfigureAwait(false) ?? throw new IOException($"the brokers of {region} do not describe their topics");
         var names = await (peerOf(region) ?? throw new IOException($"{region} is starting")).ListTopicsAsync(ledger.Image.ViewedCluster(region), cancel).ConfigureAwait(false);

@@ -53,6 +53,12 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
     private readonly HashSet<Guid> _deleted =
         [.. image.Leaving.Values.SelectMany(static topic => topic.Ids), .. image.DeletedTopics.Select(static topic => topic.Id)];
 
+    /// <summary>Whether the operator restores only topics that the command names.</summary>
+    public bool AreTopicsNamed { get; init; }
+
+    /// <summary>Whether the operator accepts that only a part of a transaction returns.</summary>
+    public bool SplitsTransactions { get; init; }
+
     /// <summary>The ids of the topics about which the region's cluster has to be asked.</summary>
     public List<Guid> Ids => [.. bucket.Topics.Select(static topic => topic.TopicId).Union(Homes().Select(static topic => topic.HomeId!.Value))];
 
@@ -82,6 +88,8 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
                     && !namesakes[step.Stored.Name].Where(chosenIds.Contains).SequenceEqual([step.Stored.TopicId])
                     ? step with { State = RestoreState.Refused, Reason = $"the bucket has several topics with this name. To choose this one, run `fed restore {step.Stored.TopicId:N}`" }
                     : step)
+                .Select(step => WhyConsentIsNeeded(step, replicas[region]) is { } why
+                    ? step with { State = RestoreState.Refused, Reason = why } : step)
                 .OrderBy(static step => step.Stored.Name, StringComparer.Ordinal).ThenBy(static step => step.Stored.TopicId),
         ];
     }
@@ -92,6 +100,26 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
 
     private static string? WhyShorter(BucketTopic stored) => stored.Partitions.FindIndex(static partition => partition.Missing.Exists(range => range.To > partition.EndOffset)) is >= 0 and var i
         ? $"the newest objects of partition {i} are missing. Unless you put them back before the restore, the log ends before them, and new records get their offsets" : null;
+
+    /// <summary>A mirror gets the rest from its home, and a restore that has begun was agreed to. The cluster has both.</summary>
+    private string? WhyConsentIsNeeded(RestoreStep step, Dictionary<Guid, ReplicaState> own)
+    {
+        if (step.State != RestoreState.Restorable || own.ContainsKey(step.Stored.TopicId))
+        {
+            return null;
+        }
+
+        if (step.Federated is null && !AreTopicsNamed)
+        {
+            var (tenant, name) = QualifiedName.Parse(step.Stored.Name);
+            return $"only the lost cluster knew whether this topic was deleted. If it was not, run `fed restore {name} --tenant {tenant}`";
+        }
+
+        return !SplitsTransactions && step.Stored.Partitions.Exists(static partition => partition.HasTransactions)
+            ? "it has transactions, and the bucket may have only a part of the last ones, because partitions are uploaded at different "
+                + "times. To restore it all the same, add --split-transactions"
+            : null;
+    }
 
     private IEnumerable<FederatedTopic> Homes() => _federated.Values.Where(topic => topic.Home == region);
 

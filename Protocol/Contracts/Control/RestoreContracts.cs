@@ -20,6 +20,10 @@ public sealed record RestoreBody
 
     /// <summary>Makes the bucket this cluster's if it belongs to another one, which must be lost for good.</summary>
     public bool TakeOver { get; init; }
+
+    /// <summary>Also restores topics with transactions, although the bucket may have only a part of the last ones.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool SplitTransactions { get; init; }
 }
 
 /// <summary>Answer of `POST /v1/restore`.</summary>

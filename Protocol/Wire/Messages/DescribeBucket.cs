@@ -93,6 +93,10 @@ public sealed partial class DescribeBucketResponse
             [Field("0+")]
             public List<MissingRange> Missing { get; set; } = [];
 
+            /// <summary>Whether its last days have transactions. Only in a list of all topics, if the cluster lacks it.</summary>
+            [Field("0+", Tag = 0, Tagged = "0+")]
+            public bool HasTransactions { get; set; }
+
             [KafkaStruct]
             public sealed partial class MissingRange
             {

@@ -59,6 +59,28 @@ public sealed class RestoreRulesTests
     }
 
     [Fact]
+    public void A_topic_that_the_ledger_does_not_know_may_be_deleted_and_has_to_be_named()
+    {
+        var plan = new RestorePlan(Eu, FederationImage.Empty, _bucket, static _ => true);
+        var step = Assert.Single(plan.Decide(_names, _replicas, new HashSet<Guid>()));
+        Assert.Equal(RestoreState.Refused, step.State);
+        Assert.Contains("`fed restore orders --tenant demo`", step.Reason, StringComparison.Ordinal);
+
+        // Its restore has begun.
+        _replicas[Eu][Id] = new(Id, "eu", 1, [0]);
+        Assert.Equal(RestoreState.Restorable, Assert.Single(plan.Decide(_names, _replicas, new HashSet<Guid>())).State);
+    }
+
+    [Fact]
+    public void A_topic_with_transactions_needs_the_consent_to_split_them()
+    {
+        _bucket.Topics[0].Partitions[0].HasTransactions = true;
+        Assert.Equal((RestoreState.Refused, RestoreState.Refused), (StateOf(Orders), StateOf(null)));
+        var plan = new RestorePlan(Eu, FederationImage.Empty, _bucket, _ => true) { AreTopicsNamed = true, SplitsTransactions = true };
+        Assert.Equal(RestoreState.Restorable, Assert.Single(plan.Decide(_names, _replicas, new HashSet<Guid>())).State);
+    }
+
+    [Fact]
     public void A_topic_that_all_regions_have_deleted_stays_deleted()
     {
         var plan = new RestorePlan(Eu, FederationImage.Empty with { DeletedTopics = [new("demo.orders", Id)] }, _bucket, static _ => true);
@@ -195,6 +217,7 @@ public sealed class RestoreRulesTests
     private List<RestoreStep> Decide(FederatedTopic? topic, params Guid[] chosen)
     {
         var image = topic is null ? FederationImage.Empty : FederationImage.Empty with { Topics = FederationImage.Empty.Topics.Add(topic.ClusterName, topic) };
-        return new RestorePlan(Eu, image, _bucket, static tenant => tenant == "demo").Decide(_names, _replicas, chosen.ToHashSet());
+        var plan = new RestorePlan(Eu, image, _bucket, static tenant => tenant == "demo") { AreTopicsNamed = true };
+        return plan.Decide(_names, _replicas, chosen.ToHashSet());
     }
 }

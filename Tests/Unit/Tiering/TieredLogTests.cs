@@ -97,6 +97,28 @@ public class TieredLogTests
     }
 
     [Fact]
+    public async Task The_bucket_tells_a_restore_whether_a_partition_has_transactions()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(1);
+        await node.UntilAllIsRemoteAsync();
+        Assert.False(await HasTransactionsAsync(node));
+
+        var batch = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        batch.Append(node.TimeOf(1), (byte[]?)null, new byte[1]);
+        Assert.Equal(ErrorCode.None, node.Partition.AppendInternal(batch.Build()).Error);
+        await node.ProduceAsync(3);
+        await node.UntilAllIsRemoteAsync();
+        Assert.True(await HasTransactionsAsync(node));
+
+        static async Task<bool> HasTransactionsAsync(TieredNode store)
+        {
+            var contents = new BucketContents(store, new ClusterLedger().Image, TestContext.Current.CancellationToken);
+            return (await contents.ReadAsync(null))[0].Partitions[0].HasTransactions;
+        }
+    }
+
+    [Fact]
     public async Task A_transaction_whose_end_was_lost_with_the_disk_does_not_block_consumers()
     {
         await using var node = await TieredNode.StartAsync();

@@ -5,7 +5,10 @@ namespace Federation.Core.Events;
 /// <summary>The part of the control ledger that keeps events until a message broker has them. Immutable.</summary>
 public sealed record EventOutbox
 {
-    /// <summary>With more events, the oldest ones are dropped: a message broker that is down must neither stop a failover nor fill the ledger.</summary>
+    /// <summary>
+    /// From this many events on, findings wait for room, because they come and go without end. The events of changes are always added: a
+    /// message broker that is down must not stop a failover.
+    /// </summary>
     public const int MaxWaiting = 10_000;
 
     /// <summary>The most findings that are raised and not cleared. Further ones are raised when there is room.</summary>
@@ -23,7 +26,7 @@ public sealed record EventOutbox
     /// <summary>The events that no publisher has confirmed, oldest first.</summary>
     public ImmutableArray<FederationEvent> Waiting { get; init; } = [];
 
-    /// <summary>How many events were dropped since the last confirmation.</summary>
+    /// <summary>How many events an earlier release has dropped since the last confirmation.</summary>
     public long Dropped { get; init; }
 
     /// <summary>The findings that were raised and not cleared.</summary>

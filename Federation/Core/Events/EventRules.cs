@@ -30,6 +30,7 @@ public static class EventRules
         {
             FederationCommand.SetPublisher set when outbox.Publishers.Contains(set.Node) != set.IsPublisher => new FederationRecord.PublisherSet(set.Node, set.IsPublisher),
             FederationCommand.ConfirmEvents confirm when outbox.Waiting.FirstOrDefault(waiting => waiting.Id == confirm.Last) is { } last => new FederationRecord.EventsPublished(last.Sequence),
+            FederationCommand.NoteFindings when outbox.Waiting.Length >= EventOutbox.MaxWaiting => null,
             FederationCommand.NoteFindings note when EventsOf(outbox, note) is { Count: > 0 } events => Numbered(outbox, events, now),
             _ => null,
         };
@@ -61,16 +62,12 @@ public static class EventRules
             .Select(static each => each with { Id = new(SHA256.HashData(Encoding.UTF8.GetBytes(each.ToString())).AsSpan(0, 16)) }),
     ]);
 
-    private static EventOutbox Add(EventOutbox outbox, FederationEvent added)
+    private static EventOutbox Add(EventOutbox outbox, FederationEvent added) => outbox with
     {
-        var dropped = Math.Max(0, outbox.Waiting.Length + 1 - EventOutbox.MaxWaiting);
-        return outbox with
-        {
-            LastSequence = added.Sequence,
-            Waiting = [.. outbox.Waiting.AsSpan()[dropped..], added],
-            Dropped = outbox.Dropped + dropped,
-            Findings = added.Finding is not { } finding ? outbox.Findings
-                : added.Type == FederationEvent.FindingRaised ? outbox.Findings.SetItem(finding.Key, finding) : outbox.Findings.Remove(finding.Key),
-        };
-    }
+        LastSequence = added.Sequence,
+        Waiting = outbox.Waiting.Add(added),
+        Findings = added.Finding is not { } finding ? outbox.Findings
+            : added.Type == FederationEvent.FindingRaised ? outbox.Findings.SetItem(finding.Key, finding)
+            : outbox.Findings.Remove(finding.Key),
+    };
 }

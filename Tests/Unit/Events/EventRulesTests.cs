@@ -71,12 +71,17 @@ public sealed class EventRulesTests
     }
 
     [Fact]
-    public void A_full_outbox_drops_its_oldest_event_and_refuses_no_change()
+    public void A_full_outbox_drops_nothing_and_refuses_no_change_and_findings_wait_for_room()
     {
-        var full = Enumerable.Range(1, EventOutbox.MaxWaiting).Select(static i => new FederationEvent(FederationEvent.TenantReady) { Sequence = i });
+        var full = Enumerable.Range(1, EventOutbox.MaxWaiting)
+            .Select(static i => new FederationEvent(FederationEvent.TenantReady) { Sequence = i, Id = Guid.NewGuid() });
         _image = _image with { Events = _image.Events with { Waiting = [.. full], LastSequence = EventOutbox.MaxWaiting } };
-        Run(Create("acme"));
-        Assert.Equal((EventOutbox.MaxWaiting, 2, "acme", 1), (_image.Events.Waiting.Length, _image.Events.Waiting[0].Sequence, _image.Events.Waiting[^1].Tenant, _image.Events.Dropped));
+        var raise = new FederationCommand.NoteFindings([BrokerDown], []);
+        Run(Create("acme"), raise);
+        Assert.Equal(("1 tenant.ready ", "10001 tenant.ready acme"), (Waiting.First(), Waiting.Last()));
+
+        Run(new FederationCommand.ConfirmEvents(_image.Events.Waiting[^2].Id), raise);
+        Assert.Equal(["10001 tenant.ready acme", "10002 finding.raised broker-down"], Waiting);
     }
 
     [Fact]

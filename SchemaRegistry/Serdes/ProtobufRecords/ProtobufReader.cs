@@ -8,8 +8,8 @@ using WireType = Google.Protobuf.WireFormat.WireType;
 namespace SchemaRegistry.Serdes.ProtobufRecords;
 
 /// <summary>
-/// Reads one Protobuf message, and writes it as JSON. As in Confluent's tools, a field that cannot be unset is shown also with its default value. Fields that the schema
-/// does not have are skipped. Throws <see cref="InvalidProtocolBufferException"/> too.
+/// Reads one Protobuf message, and writes it as JSON. As in Confluent's tools, a field that cannot be unset is shown also with its default value. Extensions, and fields
+/// that the schema does not have, are shown as their bytes. Throws <see cref="InvalidProtocolBufferException"/> too.
 /// </summary>
 internal sealed class ProtobufReader(ProtobufTypes types, JsonOutput output, Conversion at)
 {
@@ -50,16 +50,18 @@ internal sealed class ProtobufReader(ProtobufTypes types, JsonOutput output, Con
     };
 
     /// <summary>All values of each field, in the order of the bytes. Of a oneof, only the last field counts.</summary>
-    private Dictionary<FieldDescriptor, List<WireValue>> Parse(MessageDescriptor message, byte[] bytes)
+    /// <param name="unknown">Gets the bytes of the other fields, with their tags.</param>
+    private Dictionary<FieldDescriptor, List<WireValue>> Parse(MessageDescriptor message, byte[] bytes, List<byte>? unknown = null)
     {
         var values = new Dictionary<FieldDescriptor, List<WireValue>>();
         var chosen = new Dictionary<OneofDescriptor, FieldDescriptor>();
         using var input = new CodedInputStream(bytes);
-        for (uint tag; (tag = input.ReadTag()) != 0;)
+        for (var start = 0; input.ReadTag() is not 0 and var tag; start = (int)input.Position)
         {
             if (message.FindFieldByNumber(WireFormat.GetTagFieldNumber(tag)) is not { } field)
             {
                 input.SkipLastField();
+                unknown?.AddRange(bytes.AsSpan(start..(int)input.Position));
                 continue;
             }
 
@@ -99,7 +101,8 @@ internal sealed class ProtobufReader(ProtobufTypes types, JsonOutput output, Con
 
     private void WriteFields(MessageDescriptor message, byte[] bytes)
     {
-        var values = Parse(message, bytes);
+        var unknown = new List<byte>();
+        var values = Parse(message, bytes, unknown);
         var fields = message.Fields.InFieldNumberOrder();
         at.Spend(fields.Count / 8);
         foreach (var field in fields.Where(field => !field.HasPresence || values.ContainsKey(field)))
@@ -120,6 +123,12 @@ internal sealed class ProtobufReader(ProtobufTypes types, JsonOutput output, Con
             }
 
             at.Leave();
+        }
+
+        if (unknown.Count > 0)
+        {
+            output.Member("@unknown");
+            output.String(Convert.ToBase64String([.. unknown]));
         }
     }
 

@@ -65,9 +65,22 @@ public class ProtobufConversionTests
     [Fact]
     public void Later_values_replace_or_extend_earlier_ones_as_in_generated_code()
     {
-        // text, then flag of the same oneof; day twice; an unknown field.
-        Assert.Equal("""{"flag":true,"day":{"year":1,"month":2,"day":0}}""", All.JsonFor(Convert.FromHexString("0000000007005A014160018A010208018A01021002F80701")));
+        // text, then flag of the same oneof; day twice.
+        Assert.Equal("""{"flag":true,"day":{"year":1,"month":2,"day":0}}""", All.JsonFor(Convert.FromHexString("0000000007005A014160018A010208018A01021002")));
         Assert.Equal("""{"names":{},"packed":[1,2],"single":[3,4]}""", All.JsonFor(Convert.FromHexString("00000000070202100110021A020304")));
+    }
+
+    [Fact]
+    public void Extensions_and_unknown_fields_are_shown_as_their_bytes()
+    {
+        // The field 127 before and after i32, and the field 2 of place.
+        const string Json = """{"i32":1,"place":{"code":"","@unknown":"EgFB"},"@unknown":"+AcB+AcC"}""";
+        Assert.Equal(Json, All.JsonFor(Convert.FromHexString("000000000700" + "F80701" + "0801" + "920103120141" + "F80702")));
+        Assert.Contains("no such field", All.ErrorFor(Json), StringComparison.Ordinal);
+
+        var extended = Converting.SchemaOf(
+            SchemaType.Protobuf, "syntax = \"proto2\"; message M { extensions 2 to 9; } extend M { optional int32 more = 2; }");
+        Assert.Equal("""{"@unknown":"EAU="}""", extended.JsonFor(Convert.FromHexString("0000000007001005")));
     }
 
     [Fact]

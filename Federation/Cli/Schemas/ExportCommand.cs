@@ -76,6 +76,15 @@ internal static class ExportCommand
         // Aliases have settings and perhaps no schema.
         var names = all.Select(schema => schema.Subject!).Concat(all.SelectMany(schema => schema.Aliases ?? [])).ToHashSet(StringComparer.Ordinal);
         var reader = new RegistrySettingsReader(session.Registry);
+        if (await reader.NamesAsync(search, session.Cancel).ConfigureAwait(false) is { } listed)
+        {
+            names.UnionWith(listed.Where(name => string.IsNullOrEmpty(prefix) || name != ContextName(SubjectText.ContextOf(name))));
+        }
+        else
+        {
+            session.Say("this registry does not list settings, so those of subjects and contexts without schemas are not exported");
+        }
+
         if (string.IsNullOrEmpty(prefix))
         {
             names.UnionWith(session.Context is { } only ? [ContextName(only)]

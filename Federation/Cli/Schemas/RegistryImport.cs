@@ -113,7 +113,8 @@ internal sealed class RegistryImport(RegistryClient registry, TextWriter talk, b
         }, cancel).ConfigureAwait(false);
 
         // Contexts last, and the widest of all at the very end: a wide mode may forbid to change narrow ones.
-        var wide = modes.Where(pair => !subjects.Contains(pair.Key)).OrderByDescending(pair => pair.Key.Length > 0).ThenBy(pair => pair.Key == SubjectText.Global);
+        var wide = modes.Where(pair => !subjects.Contains(pair.Key)).OrderByDescending(pair => pair.Key.Length > 0)
+            .ThenBy(pair => pair.Key == SubjectText.Global).ThenBy(pair => pair.Key.EndsWith(':'));
         foreach (var (name, mode) in wide)
         {
             if (await _settings.ModeAsync(name, cancel).ConfigureAwait(false) != mode)

@@ -10,6 +10,32 @@ internal sealed class RegistrySettingsReader(RegistryClient registry)
     public async Task<string[]> ContextsAsync(CancellationToken cancel) =>
         await registry.TryGetAsync("contexts", RegistryJson.Plain.StringArray, cancel).ConfigureAwait(false) ?? [SubjectText.DefaultContext];
 
+    /// <summary>The subjects and contexts with settings; null if the registry is not ours, and cannot list them.</summary>
+    public async Task<List<string>?> NamesAsync(string search, CancellationToken cancel)
+    {
+        JsonElement answer;
+        try
+        {
+            var path = $"settings?subjectPrefix={Uri.EscapeDataString(search)}";
+            answer = await registry.GetAsync(path, RegistryJson.Plain.JsonElement, cancel).ConfigureAwait(false);
+        }
+        catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)
+        {
+            // Other registries refuse an unknown path in any way.
+            return null;
+        }
+
+        if (answer.ValueKind != JsonValueKind.Object || !answer.TryGetProperty("names", out var names)
+            || names.ValueKind != JsonValueKind.Array || !answer.TryGetProperty("hidden", out var hidden))
+        {
+            return null;
+        }
+
+        return hidden.GetRawText() == "0" ? [.. names.EnumerateArray().Select(static name => name.ToString())] : throw new CliException(
+            "the export would be incomplete, because this user may not read all subjects that have settings. "
+            + "Use a credential that may, or --prefix", ExitCode.Denied);
+    }
+
     /// <summary>The config of a name; null for none. The default context's holds a level even when nobody said one.</summary>
     public async Task<JsonElement?> ConfigAsync(string name, CancellationToken cancel)
     {

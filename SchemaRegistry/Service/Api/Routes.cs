@@ -28,6 +28,7 @@ internal static class Routes
         new("POST", "/compatibility/schemas", Any, NoSubject, CompareApi.Compare),
         new("GET", "/shared-topics/{alias}", Any, NoSubject, Grants.SharedTopicsApi.Conflicts),
         new("GET", "/schema-ids", Any, NoSubject, Grants.SharedTopicsApi.Ids),
+        new("GET", "/settings", GlobalSubjectsRead, NoSubject, SettingsApi.Names),
 
         // Those by id ask for the right once they know the subject.
         new("GET", "/schemas", GlobalSubjectsRead, NoSubject, SchemasApi.List),

@@ -68,6 +68,25 @@ internal static class SettingsApi
         return new(Answer.Texts(call.Page(call.Image.ContextNames.Where(name => name.StartsWith(prefix, StringComparison.Ordinal)))));
     }
 
+    /// <summary>/settings: the subjects and contexts that have a config or a mode. No other list has those without schemas.</summary>
+    public static ValueTask<Answer> Names(Call call)
+    {
+        var prefix = SubjectPrefix.Of(call);
+        var names = call.Image.Configs.Keys.Union(call.Image.Modes.Keys).Select(SubjectName.Parse).Where(prefix.Matches)
+            .ToLookup(name => name.IsContextOnly || call.MayRead(name.ToString()), static name => name.ToString());
+        return new(Answer.Object(writer =>
+        {
+            writer.WriteStartArray("names");
+            foreach (var name in names[true])
+            {
+                writer.WriteStringValue(name);
+            }
+
+            writer.WriteEndArray();
+            writer.WriteNumber("hidden", names[false].Count());
+        }));
+    }
+
     public static async ValueTask<Answer> DeleteContext(Call call)
     {
         var (_, offset) = await call.WriteAsync<RegistryReply.Done>(new DeleteContext(RequestPath.ContextOf(call.Value(0))));

@@ -50,7 +50,8 @@ internal sealed class ConfluentShapedRegistry : IAsyncDisposable
     private async Task AnswerAsync(HttpContext http, RegistryHost behind)
     {
         var target = http.Features.Get<IHttpRequestFeature>()!.RawTarget;
-        if (target.EndsWith("/undelete", StringComparison.Ordinal) || target == "/compatibility/schemas")
+        if (target.EndsWith("/undelete", StringComparison.Ordinal) || target == "/compatibility/schemas"
+            || target.StartsWith("/settings", StringComparison.Ordinal))
         {
             http.Response.StatusCode = 404;
             await http.Response.WriteAsync("{\"error_code\":404,\"message\":\"HTTP 404 Not Found\"}");

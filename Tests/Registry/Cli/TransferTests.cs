@@ -60,6 +60,27 @@ public class TransferTests
     }, iter: 60);
 
     [Fact]
+    public async Task Settings_of_subjects_and_contexts_without_schemas_are_exported()
+    {
+        await using var from = await RegistryHost.StartAsync();
+        await from.SendAsync("PUT", "/config/planned", """{"compatibility":"FULL"}""");
+        await from.SendAsync("PUT", "/mode/:.x:closed", """{"mode":"READONLY"}""");
+        await from.SendAsync("PUT", "/config/:.y:", """{"compatibility":"NONE"}""");
+        using var folder = new TestFolder();
+        var path = folder.Path("all.jsonl");
+        (await At(from, "export", "--out", path)).Ends(0);
+
+        await using var to = await RegistryHost.StartAsync();
+        (await At(to, "import", path)).Ends(0);
+        (await to.GetAsync("/config/planned")).Is("""{"compatibilityLevel":"FULL"}""");
+        (await to.GetAsync("/mode/:.x:closed")).Is("""{"mode":"READONLY"}""");
+        (await to.GetAsync("/config/:.y:")).Is("""{"compatibilityLevel":"NONE"}""");
+
+        (await At(from, "export", "--prefix", "pl", "--out", path)).Ends(0);
+        Assert.Contains("planned", Assert.Single(await File.ReadAllLinesAsync(path), static line => line.Contains("\"subject\"")));
+    }
+
+    [Fact]
     public async Task An_import_that_was_stopped_is_taken_up()
     {
         await using var from = await RegistryHost.StartAsync();

@@ -10,6 +10,16 @@ public class SettingsApiTests
     private const string ReadOnlyText = "Subject s in context . is in read-only mode";
 
     [Fact]
+    public async Task Names_with_settings_are_listed_although_they_have_no_schema()
+    {
+        await using var host = await RegistryHost.StartAsync();
+        await host.SendAsync("PUT", "/config/planned", """{"compatibility":"FULL"}""");
+        await host.SendAsync("PUT", "/mode/:.x:", """{"mode":"READONLY"}""");
+        (await host.GetAsync("/settings")).Is("""{"names":["planned",":.x:"],"hidden":0}""");
+        (await host.GetAsync("/settings?subjectPrefix=pl")).Is("""{"names":["planned"],"hidden":0}""");
+    }
+
+    [Fact]
     public async Task Config_of_the_registry_is_read_set_and_cleared()
     {
         await using var host = await RegistryHost.StartAsync();

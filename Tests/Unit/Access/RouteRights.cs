@@ -126,7 +126,7 @@ internal static class RouteRights
             "POST /registry/compatibility/subjects/{subject}/versions",
             "POST /registry/compatibility/subjects/{subject}/versions/{version}", "GET /registry/config",
             "GET /registry/config/{subject}", "GET /registry/contexts", "GET /registry/mode", "GET /registry/mode/{subject}",
-            "GET /registry/shared-topics/{alias}", "GET /registry/schema-ids",
+            "GET /registry/shared-topics/{alias}", "GET /registry/schema-ids", "GET /registry/settings",
             "GET /registry/schemas", "GET /registry/schemas/guids/{guid}", "GET /registry/schemas/guids/{guid}/ids",
             "GET /registry/schemas/ids/{id}", "GET /registry/schemas/ids/{id}/schema", "GET /registry/schemas/ids/{id}/subjects",
             "GET /registry/schemas/ids/{id}/versions", "GET /registry/schemas/types", "GET /registry/subjects",

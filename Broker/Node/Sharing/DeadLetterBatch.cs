@@ -44,9 +44,10 @@ internal sealed class DeadLetterBatch(Partition source, string groupId, ReadingT
     }
 
     /// <summary>A single record that is too large is compressed, as it may have been in its own topic.</summary>
-    public byte[] Build()
+    public byte[] Build(long producerId)
     {
         var builder = new RecordBatchBuilder(_bytes > maxBytes ? CompressionType.Zstd : CompressionType.None);
+        (builder.ProducerId, builder.ProducerEpoch, builder.BaseSequence) = (producerId, 0, 0);
         _letters.ForEach(letter => builder.Append(nowMs, letter.Key, letter.Value, letter.Headers));
         return _letters.Count == 0 ? [] : builder.Build();
     }

@@ -34,6 +34,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
     private int _isWatching;
     private volatile bool _isDropped;
     private volatile Parking? _parking;
+    private SentLetters? _sentLetters;
     private ReadingTenant _tenant = new("", Alias: null, IsHeld: false);
 
     public string GroupId => groupId;
@@ -307,7 +308,8 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
     {
         await Task.Yield();
         var settings = ShareSettings.Of(shares.Groups.Cluster, groupId);
-        var result = await shares.DeadLetters.WriteAsync(partition, groupId, settings, tenant, runs).ConfigureAwait(false);
+        var result = await shares.DeadLetters.WriteAsync(partition, groupId, settings, tenant, runs, _sentLetters).ConfigureAwait(false);
+        _sentLetters = result.Sent;
         Interlocked.Add(ref _deadLetterBytes, result.Bytes);
         _parking = new(result.Problem, shares.Clock.Monotonic);
         Run(machine => machine.OnParked(result.Parked, shares.Clock.Now));

@@ -16,6 +16,9 @@ internal sealed record MovingClient(ClientApplication Client, string From, strin
 /// <summary>The procedure that finds out what a wish would do to a tenant's clients, and whether it is refused. Pure.</summary>
 internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWish wish)
 {
+    private const string RestartForTransactions =
+        ". Its transactions work only in the home of their topics: if that has moved, stop the application, and start it there";
+
     /// <summary>So many fit into one record of the ledger. Only the gateways remember further ones.</summary>
     private const int MaxUses = 500;
 
@@ -78,8 +81,11 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         if (LeavesHarmed && wish is ClientWish.Switch all && Harmed() is { Count: > 0 } harmed)
         {
             next = (all with { Except = [.. all.Except, .. harmed.Keys] }).ApplyTo(routing.Routes, clients, regions);
+            var writers = Moving.Where(one => one.Client.TransactionalIds.Any(id => image.BundleOfId(tenant, id) is null))
+                .Select(static one => one.Client.Principal).ToHashSet();
             Moving.RemoveAll(one => harmed.ContainsKey(one.Client.Principal));
-            Notes.InsertRange(0, harmed.Select(one => $"{one.Key} stays in {all.From}: {one.Value}"));
+            Notes.InsertRange(0, harmed.Select(one => $"{one.Key} stays in {all.From}: {one.Value}"
+                + (writers.Contains(one.Key) ? RestartForTransactions : "")));
         }
 
         var ways = routing.WaysTo(next, regions);

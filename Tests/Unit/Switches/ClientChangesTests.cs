@@ -503,6 +503,17 @@ public sealed class ClientChangesTests
         return answer;
     }
 
+    [Fact]
+    public void An_application_with_transactions_stays_behind_and_learns_where_they_work()
+    {
+        _clients[0] = new("eu", _clients[0].Client with { TransactionalIds = ["t"] });
+        var plan = new ClientPlan(_driver.Machine, "demo", ToUs) { LeavesHarmed = true };
+        _driver.Machine.Start(plan.Read());
+        Run(2);
+        Assert.StartsWith("shop stays in eu: transactional id t is in no bundle. ", plan.Notes[0], StringComparison.Ordinal);
+        Assert.EndsWith("stop the application, and start it there", plan.Notes[0], StringComparison.Ordinal);
+    }
+
     private ClientRequest Ask(ClientWish wish, bool skipsUnreachable = false, bool isForced = false)
     {
         var plan = new ClientPlan(_driver.Machine, "demo", wish) { SkipsUnreachable = skipsUnreachable, IsForced = isForced };

@@ -19,6 +19,8 @@ internal static partial class Disks
         Copy(new(machine.BrokerFolder), backup);
     }
 
+    public static bool HasBackup(Machine machine) => Directory.Exists(BackupOf(machine));
+
     public static void Replace(Machine machine, bool withBackup)
     {
         Directory.Delete(machine.BrokerFolder, recursive: true);

@@ -1,10 +1,13 @@
 using System.Net;
 using Federation.Control.Quorum;
 using Hosting;
+using Kernel.Machines;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Grants;
 using Tests.Simulation.Federated.Operating;
+using Tests.Simulation.Federated.Scenarios;
+using Tests.Simulation.Federated.Searching;
 
 namespace Tests.Simulation.Federated;
 
@@ -30,69 +33,79 @@ internal enum Fault
     LoseCluster,
 }
 
-/// <summary>Draws the faults of a round. Each begins within seconds, and ends by itself.</summary>
+/// <summary>Lets the faults of a round happen. Each ends by itself.</summary>
 internal sealed class Faults(World world, Round round, Fed fed)
 {
     private const int LateMs = 12_000;
+    private const int MaxWaitForStepMs = 20_000;
 
-    /// <summary>Most rules are about the loss of a region.</summary>
-    private static readonly Fault[] Weighted = [.. Enum.GetValues<Fault>(), Fault.KillRegion, Fault.KillRegion, Fault.CutRegion];
-
-    /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen; null if none is possible.</summary>
-    public Func<Task>? Draw()
+    /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen; null if it is impossible.</summary>
+    public Func<Task>? Prepare(PlannedFault planned, ProtocolSteps steps)
     {
-        // The first fault is mostly in the home, and later ones are as often in a mirror.
-        var home = world.HomeOf(world.Random.Pick(world.Plan.Topics));
-        var region = world.Random.Chance(round.IsCalm(home) ? 0.6 : 0.2) ? home : world.Random.Pick(world.Plan.Regions);
-        var cluster = world.ClusterIn(region);
-        if (world.Plan.Has(Feature.SharedTopics) && world.ClusterIn(region, ReadingTenant.Name) is var ofReader && ofReader != cluster
-            && world.Random.Chance(0.3))
+        var (fault, forMs, random) = (planned.Kind, planned.ForMs, new Prng(planned.Seed));
+        var isOfReader = random.Chance(0.3) && world.Plan.Has(Feature.SharedTopics);
+        var clusters = RegionsFrom(planned.In, random).Select(one => world.ClusterIn(one, isOfReader ? ReadingTenant.Name : "demo"));
+        if (clusters.FirstOrDefault(one => IsPossible(fault, one)) is not { } cluster)
         {
-            cluster = ofReader;
-        }
-
-        var allowed = Weighted.Where(fault => world.Focus.Allows(fault) && !(world.Focus.IsSet && round.Has(fault)));
-        if (allowed.Where(fault => IsPossible(fault, cluster)).ToList() is not [_, ..] possible)
-        {
+            world.Story.Tell($"{fault} is impossible");
+            world.Story.Count($"impossible {fault}");
             return null;
         }
 
-        var fault = world.Random.Pick(possible);
-        region = fault == Fault.OldLedger ? world.Plan.Regions[0] : region;
+        var region = fault == Fault.OldLedger ? world.Plan.Regions[0] : cluster.Region;
         var all = world.Machines.FindAll(machine => machine.Region == region);
         var machines = fault switch
         {
-            Fault.KillMachine or Fault.RestartMachine or Fault.FreezeMachine => [world.Random.Pick(all)],
+            Fault.KillMachine or Fault.RestartMachine or Fault.FreezeMachine => [random.Pick(all)],
             Fault.OldLedger => [world.ControlOf(region)],
-            Fault.EmptyDiskOfOne => [world.Random.Pick(world.BrokersOf(cluster.Name))],
+            Fault.EmptyDiskOfOne => [random.Pick(world.BrokersOf(cluster.Name))],
             >= Fault.LateRequests => world.BrokersOf(cluster.Name),
             _ => all,
         };
         if (fault is Fault.OldDisks or Fault.OldDiskOfOne)
         {
-            machines.ForEach(Disks.BackUp);
+            machines.FindAll(machine => !world.Plan.Has(Feature.OlderDisks) || !Disks.HasBackup(machine)).ForEach(Disks.BackUp);
         }
 
         round.Faults.Add((fault, region));
-        var (afterMs, forMs) = (world.Random.Next(5_000), world.Random.Pick([500, 4_000, 12_000, 12_000, 25_000]));
         return async () =>
         {
-            await Task.Delay(afterMs);
+            // The round's excuses count on this fault. So it also happens if its step does not come.
+            var isAtStep = await steps.AwaitAsync(planned, MaxWaitForStepMs);
             world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(static machine => machine.Name))}");
             world.Story.Count($"fault {fault}");
+            if (planned.At is { } step)
+            {
+                world.Story.Count(isAtStep ? Coverage.KeyOf(step, fault) : $"step {step} has not come");
+            }
+
             round.Troubled.Add(region);
-            await HappenAsync(fault, machines, forMs);
+            steps.Reach(ProtocolSteps.FaultBegun);
+            await HappenAsync(fault, machines, forMs, random);
             round.Troubled.Remove(region);
+            steps.Reach(ProtocolSteps.FaultEnded);
         };
+    }
+
+    /// <summary>All regions, beginning at a place.</summary>
+    private IEnumerable<string> RegionsFrom(Place place, Prng random)
+    {
+        var home = world.HomeOf(world.Plan[random.Chance(0.7) && world.Plan.Has(Feature.Bundle) ? "app-input" : "orders"]);
+        var regions = world.Plan.Regions.OrderBy(region => region != home).ToList();
+        return regions.Skip(Math.Min((int)place, regions.Count - 1)).Union(regions);
     }
 
     private bool IsPossible(Fault fault, ClusterPlan cluster) => fault switch
     {
+        // A restored ledger would forget the forks and loss reports of further faults.
+        _ when !world.Plan.Has(Feature.FaultsBesideOldLedger) && round.Faults.Count > 0
+            && (fault == Fault.OldLedger || round.Has(Fault.OldLedger)) => false,
+
         // These write to the owner's topics, or need advice about its cluster.
         Fault.DirectWrites or Fault.WritesToMirror or Fault.OldDiskOfOne when cluster != world.ClusterIn(cluster.Region) => false,
 
         // A quorum is restored by hand on each machine, and so are clusters that the backup lacks.
-        Fault.OldLedger => world.Plan.Clusters.Count == 2 && round.Faults.Count == 0,
+        Fault.OldLedger => world.Plan.Clusters.Count == 2 && !round.Has(Fault.OldLedger),
 
         // A client's late request could end its next transaction, as with Kafka before KIP-890. So only mirrors get such requests.
         Fault.LateRequests => IsKafkaMirror(cluster),
@@ -105,7 +118,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
         < Fault.EmptyDisks => true,
 
         // Apache Kafka promises nothing about such disks. And if all copies are gone, no rule is left to check.
-        _ when cluster.IsKafka || round.LosesDisks => false,
+        _ when (cluster.IsKafka && !world.Plan.Has(Feature.KafkaDisks)) || round.LosesDisks => false,
         Fault.EmptyDiskOfOne or Fault.OldDiskOfOne => cluster.Brokers > 1,
         Fault.LoseCluster => !round.Has(Fault.DirectWrites) && cluster.Name != cluster.Region && !world.Plan.Has(Feature.ApacheKafka),
         _ => true,
@@ -113,7 +126,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
 
     private bool IsKafkaMirror(ClusterPlan cluster) => cluster.IsKafka && world.RegionsOf(world.Plan["orders"]).IndexOf(cluster.Region) > 0;
 
-    private Task HappenAsync(Fault fault, List<Machine> machines, int forMs)
+    private Task HappenAsync(Fault fault, List<Machine> machines, int forMs, Prng random)
     {
         bool IsInside(IPEndPoint end) => machines.Exists(machine => machine.Address.Equals(end.Address));
         bool Crosses(IPEndPoint client, IPEndPoint server) =>
@@ -143,7 +156,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
             case Fault.WritesToMirror:
                 return new DirectWriter(world, round, machines[0].Cluster!).WriteToMirrorAsync(forMs);
             default:
-                return KillAsync(fault, machines, forMs);
+                return KillAsync(fault, machines, forMs, random);
         }
     }
 
@@ -167,15 +180,15 @@ internal sealed class Faults(World world, Round round, Fed fed)
         world.Network.Cuts.Remove(cut);
     }
 
-    private async Task KillAsync(Fault fault, List<Machine> machines, int forMs)
+    private async Task KillAsync(Fault fault, List<Machine> machines, int forMs, Prng random)
     {
         // If only two brokers stop, the third keeps the metadata. It elects the old disk for the partitions that it has no replica of.
-        var isPair = fault == Fault.OldDiskOfOne && world.Random.Chance(0.5);
-        machines = isPair ? [.. machines.OrderBy(_ => world.Random.NextBits()).Take(2)] : machines;
+        var isPair = fault == Fault.OldDiskOfOne && random.Chance(0.5);
+        machines = isPair ? [.. random.Shuffle(machines).Take(2)] : machines;
         machines.ForEach(static machine => machine.Kill());
         if (fault >= Fault.EmptyDisks)
         {
-            var damaged = fault == Fault.OldDiskOfOne ? [isPair ? machines[0] : world.Random.Pick(machines)] : machines;
+            var damaged = fault == Fault.OldDiskOfOne ? [isPair ? machines[0] : random.Pick(machines)] : machines;
             var isOld = fault is Fault.OldDisks or Fault.OldDiskOfOne;
             round.Damage(fault, machines[0].Cluster!, damaged.Count, () => damaged.ForEach(machine => Disks.Replace(machine, isOld)));
         }
@@ -197,7 +210,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
         foreach (var machine in machines)
         {
             machine.Start();
-            var isNextLate = isPair ? machine == machines[0] : machines.Count > 2 && world.Random.Chance(0.2);
+            var isNextLate = isPair ? machine == machines[0] : machines.Count > 2 && random.Chance(0.2);
             await Task.Delay(isNextLate ? LateMs : 100);
         }
     }

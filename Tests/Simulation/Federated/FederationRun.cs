@@ -4,6 +4,8 @@ using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Network;
 using Tests.Simulation.Federated.Operating;
 using Tests.Simulation.Federated.Runtime;
+using Tests.Simulation.Federated.Scenarios;
+using Tests.Simulation.Federated.Searching;
 
 namespace Tests.Simulation.Federated;
 
@@ -12,8 +14,6 @@ namespace Tests.Simulation.Federated;
 /// </summary>
 internal sealed class FederationRun(World world)
 {
-    private const int Rounds = 3;
-    private const int MaxFaults = 3;
     private const int CalmMs = 3_000;
 
     private readonly Fed _fed = new(world);
@@ -21,37 +21,41 @@ internal sealed class FederationRun(World world)
 
     private Removals Removals => field ??= new(world, _fed);
 
-    public static RunResult Simulate(RunOrder order)
+    public static RunResult Simulate(Scenario scenario)
     {
         using var finalizers = new FinalizerPause();
 
         // Paths appear in messages, whose lengths must not differ between runs.
         var memory = Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath();
         var folder = Directory.CreateDirectory(Path.Combine(memory, $"{DiskHooks.FolderPrefix}{Guid.NewGuid():N}"));
-        var world = new World(order.Seed, new(order.Focus), folder.FullName);
-        VirtualNetwork.Current = world.Network;
-        world.Network.ExtraMs = world.Focus.Has(nameof(SlowCopies), isDrawn: false) ? new SlowCopies(world).DelayMs : null;
-        BugHooks.Plant(order.Bug);
+        var world = new World(scenario, folder.FullName);
+        (VirtualNetwork.Current, World.Current, ProtocolSteps.Current) = (world.Network, world, null);
+        world.Network.ExtraMs = world.Plan.Has(Feature.SlowCopies) ? new SlowCopies(world).DelayMs : null;
+        BugHooks.Plant(scenario.Bugs);
         Console.SetOut(world.Story);
         Console.SetError(world.Story);
-        string? failure = null;
+        RunFailure? failure = null;
         try
         {
-            Scheduler.Run(new("clients", IPAddress.Parse("198.18.0.1"), order.Seed), () => new FederationRun(world).RunAsync());
+            var clients = new VirtualProcess("clients", IPAddress.Parse("198.18.0.1"), world.TimingOf("clients").NextBits());
+            Scheduler.Run(clients, () => new FederationRun(world).RunAsync(scenario.Rounds));
         }
         catch (Exception e)
         {
-            failure = e is InvariantViolatedException ? e.Message : e.ToString();
+            failure = RunFailure.Of(e) with { IsTimeout = world.HasWaitedInVain };
         }
 
         world.Story.Count("simulated seconds", (int)(World.NowMs / 1000));
-        var result = new RunResult(failure, world.Story.ToString(), world.Network.Fingerprint, world.Story.Counts);
+        var result = new RunResult(failure, world.Story.ToString(), world.Network.Fingerprints, world.Story.Counts)
+        {
+            IdleBugs = [.. HookSwitch.IdleBugs],
+        };
         world.Machines.ForEach(static machine => machine.Kill());
         folder.Delete(recursive: true);
         return result;
     }
 
-    private async Task RunAsync()
+    private async Task RunAsync(IReadOnlyList<PlannedRound> rounds)
     {
         world.Story.Tell($"{world.Plan}");
         await new SetUp(world, _fed).RunAsync();
@@ -61,13 +65,18 @@ internal sealed class FederationRun(World world)
         var audit = new Audit(world, _fed, new(world, _fed, _applications, Removals), _applications);
         await audit.BeginAsync();
         await _applications.ProveAsync();
-        for (var number = 1; number <= Rounds; number++)
+        if (world.Plan.Has(Feature.OlderDisks))
         {
-            world.Story.Tell($"round {number}");
+            world.Machines.FindAll(static machine => machine.Cluster is not null).ForEach(Disks.BackUp);
+        }
+
+        foreach (var (index, planned) in rounds.Index())
+        {
+            world.Story.Tell($"round {index + 1}");
             var round = new Round(world);
             World.Watch(round.WatchFailoversAsync());
             World.Watch(_applications.Followers?.WatchAsync(round) ?? Task.CompletedTask);
-            await DisturbAsync(round);
+            await DisturbAsync(round, planned);
             await audit.RunAsync(round);
         }
 
@@ -75,18 +84,18 @@ internal sealed class FederationRun(World world)
         world.Story.Count("records acknowledged", world.History.Writes.Count(static write => write.IsAcknowledged));
     }
 
-    private async Task DisturbAsync(Round round)
+    private async Task DisturbAsync(Round round, PlannedRound planned)
     {
         var (faults, commands) = (new Faults(world, round, _fed), new Commands(world, round, _fed, _applications, Removals));
-
-        // A restored ledger would forget the forks and loss reports of further faults.
-        var drawn = Enumerable.Range(0, world.Focus.IsSet ? MaxFaults : world.Random.Pick([0, 1, 1, 1, 2, 2, MaxFaults]))
-            .TakeWhile(_ => !round.Has(Fault.OldLedger)).Select(_ => faults.Draw()).OfType<Func<Task>>().ToList();
-        world.IsCalm = drawn.Count == 0;
+        var steps = new ProtocolSteps();
+        var possible = planned.Faults.Select(fault => faults.Prepare(fault, steps)).OfType<Func<Task>>().ToList();
+        world.IsCalm = possible.Count == 0;
         await commands.LimitLinksAsync("1KiB/s");
         _applications.Start();
         await Task.Delay(CalmMs);
-        await Task.WhenAll([.. drawn.Select(static fault => fault()), commands.RunSomeAsync()]);
+        ProtocolSteps.Current = steps;
+        await Task.WhenAll([.. possible.Select(static fault => fault()), commands.RunAsync(planned.Commands, steps)]);
+        ProtocolSteps.Current = null;
         await Removals.AddRegionAgainAsync(round);
         await commands.LimitLinksAsync("none");
         await (_applications.Followers?.AwaitDrillAsync() ?? Task.CompletedTask);
@@ -94,7 +103,7 @@ internal sealed class FederationRun(World world)
         await _applications.StopAsync();
         if (round.Faults.Count > 0)
         {
-            PairCounts.Add(world.Story, world.Plan.Features, round.Commands);
+            Coverage.CountPairs(world.Story, world.Plan.Features, round.Commands);
         }
     }
 }

@@ -13,6 +13,7 @@ using Microsoft.Extensions.Logging;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Network;
 using Tests.Simulation.Federated.Runtime;
+using Tests.Simulation.Federated.Scenarios;
 using AnsweredPartition = Protocol.Wire.Messages.ListOffsetsResponse.ListOffsetsTopicResponse.ListOffsetsPartitionResponse;
 using AskedPartition = Protocol.Wire.Messages.ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition;
 

@@ -61,7 +61,7 @@ internal sealed class Machine(World world, string name, string region, IPAddress
         if (--_outages == 0)
         {
             BootedMs = World.NowMs;
-            _process = new(name, address, world.Random.NextBits()) { SkewMs = SkewMs, IsKafka = Cluster is { IsKafka: true } };
+            _process = new(name, address, world.TimingOf(name).NextBits()) { SkewMs = SkewMs, IsKafka = Cluster is { IsKafka: true } };
             Scheduler.Current.Post(_process, () => World.Watch(ServeAsync()));
         }
     }

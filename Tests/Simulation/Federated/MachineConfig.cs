@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated;
 

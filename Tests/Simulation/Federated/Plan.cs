@@ -1,43 +1,15 @@
-using Kernel.Machines;
+using System.Text.Json.Serialization;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated;
 
-internal enum Feature
-{
-    Transactions,
-    Bundle,
-    Groups,
-    ShareGroups,
-    Compaction,
-    Tiering,
-    RpoZero,
-    AutoFailover,
-    ThreeBrokers,
-    TwoReplicas,
-    SecondCluster,
-    ApacheKafka,
-    OtherDefaults,
-    SkewedClocks,
-    LongTransactions,
-    SecondGateway,
-    AppendTime,
-    Deletions,
-    Schemas,
-    SecondLink,
-    Followers,
-    Zones,
-    Policies,
-    SharedTopics,
-}
-
-internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
+/// <param name="Replicas">The default replication factor.</param>
+internal sealed record ClusterPlan(string Name, string Region, int Brokers, int Replicas, bool IsKafka)
 {
     public const string OtherMaxBatchBytes = "2000000";
 
-    /// <summary>The default replication factor.</summary>
-    public int Replicas { get; init; }
-
     /// <summary>Whether its defaults keep records for ever, and allow larger batches.</summary>
+    [JsonIgnore]
     public bool HasOtherDefaults { get; init; }
 }
 
@@ -70,7 +42,7 @@ internal sealed record TopicPlan(string Name, string FirstHome)
     public override string ToString() => Name;
 }
 
-/// <summary>The federation that a seed draws.</summary>
+/// <summary>The regions, clusters and topics of a scenario.</summary>
 internal sealed class Plan
 {
     public const string BundlePrefix = "app-";
@@ -87,32 +59,24 @@ internal sealed class Plan
     /// <summary>The topic of the clients that change regions. It keeps its mirrors.</summary>
     public const string FollowedTopic = "events";
 
-    public Plan(Prng random, Focus focus, ulong seed)
+    public Plan(Scenario scenario)
     {
-        // These take no draw, so a seed has the same machines with and without them.
-        Dictionary<Feature, bool> bySeed = new()
+        (Home, Features) = (scenario.Home, [.. scenario.Features]);
+        Clusters = [.. scenario.Clusters.Select(one => one with { HasOtherDefaults = Has(Feature.OtherDefaults) && one.Name == Home })];
+        Regions = [.. Clusters.Select(static cluster => cluster.Region).Distinct()];
+        Dictionary<Feature, bool> ofMachines = new()
         {
-            [Feature.Zones] = seed % 4 < 2, [Feature.Followers] = seed % 2 == 0, [Feature.Policies] = seed % 5 == 4,
-            [Feature.SharedTopics] = seed % 3 == 2,
+            [Feature.ThreeRegions] = Regions.Count == 3,
+            [Feature.ThreeBrokers] = Clusters.Exists(static cluster => cluster.Brokers == 3),
+            [Feature.TwoReplicas] = Clusters.Exists(static cluster => cluster.Replicas == 2),
+            [Feature.SecondCluster] = SharedRegion is not null,
+            [Feature.ApacheKafka] = Clusters.Exists(static cluster => cluster.IsKafka),
         };
-        Features.UnionWith(bySeed.Keys.Where(feature => focus.Has($"{feature}", bySeed[feature])));
-        foreach (var feature in Enum.GetValues<Feature>().Except(bySeed.Keys).OrderBy(_ => random.NextBits()))
-        {
-            if (focus.Has($"{feature}", random.Chance(0.45)) && Features.All(other => CanCombine(feature, other)))
-            {
-                Features.Add(feature);
-            }
-        }
-
-        Regions = Has(Feature.AutoFailover) || focus.NeedsThreeRegions || random.Chance(0.25) ? ["eu", "us", "ap"] : ["eu", "us"];
-
-        // The only region with the ledger cannot be failed over.
-        Home = random.Pick(Regions.Count == 2 ? [.. Regions, Regions[1], Regions[1]] : Regions);
-        DrawClusters(random);
-        DrawTopics(random);
+        Features.UnionWith(ofMachines.Keys.Where(feature => ofMachines[feature]));
+        AddTopics(outputMayLag: Draws.StreamOf(scenario.Seed, "topics").Chance(0.5));
     }
 
-    public SortedSet<Feature> Features { get; } = [];
+    public SortedSet<Feature> Features { get; }
 
     /// <summary>With two regions, the first has the ledger. Three have a quorum.</summary>
     public IReadOnlyList<string> Regions { get; }
@@ -120,7 +84,7 @@ internal sealed class Plan
     /// <summary>The first home of all mirrored topics.</summary>
     public string Home { get; }
 
-    public List<ClusterPlan> Clusters { get; } = [];
+    public List<ClusterPlan> Clusters { get; }
 
     /// <summary>The region in which the tenant can move; null if there is none.</summary>
     public string? SharedRegion => Clusters.Find(static cluster => cluster.Name != cluster.Region)?.Region;
@@ -141,27 +105,7 @@ internal sealed class Plan
     public override string ToString() => $"{string.Join(", ", Features)}; the home is {Home}; clusters: "
         + string.Join(", ", Clusters.Select(static one => $"{one.Name} ({one.Brokers}{(one.IsKafka ? ", Kafka" : "")})"));
 
-    private void DrawClusters(Prng random)
-    {
-        var places = Regions.Select(static region => (Name: region, Region: region)).ToList();
-        if (Has(Feature.SecondCluster) && random.Pick(Regions) is var shared)
-        {
-            places.Add(($"{shared}-b", shared));
-        }
-
-        var (large, kafka) = (random.Pick(places), random.Pick(places));
-        foreach (var place in places)
-        {
-            var isKafka = Has(Feature.ApacheKafka) && (place == kafka || random.Chance(0.3));
-            Clusters.Add(new(place.Name, place.Region, Has(Feature.ThreeBrokers) && place == large ? 3 : 1, isKafka)
-            {
-                Replicas = !Has(Feature.ThreeBrokers) || place != large ? 1 : Has(Feature.TwoReplicas) ? 2 : 3,
-                HasOtherDefaults = Has(Feature.OtherDefaults) && place.Name == Home,
-            });
-        }
-    }
-
-    private void DrawTopics(Prng random)
+    private void AddTopics(bool outputMayLag)
     {
         var full = new TopicPlan("orders", Home)
         {
@@ -195,7 +139,7 @@ internal sealed class Plan
         {
             full = full with { HasRpoZero = full.HasRpoZero && !HasBundleOnKafka };
             Topics.Add(full with { Name = "app-input", IsCompacted = false });
-            Topics.Add(full with { Name = "app-output", IsCompacted = false, HasRpoZero = full.HasRpoZero && random.Chance(0.5) });
+            Topics.Add(full with { Name = "app-output", IsCompacted = false, HasRpoZero = full.HasRpoZero && !outputMayLag });
             Topics.Add(full with { Name = "app-state" });
         }
     }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Tests.Simulation.Federated.Runtime;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated;
 
@@ -14,7 +15,6 @@ public sealed class SimulatorProcess : IDisposable
     private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(10);
 
     private Process? _process;
-    private bool _plantsBugs;
 
     public void Dispose()
     {
@@ -23,31 +23,31 @@ public sealed class SimulatorProcess : IDisposable
         _process = null;
     }
 
-    internal async Task<RunResult> RunAsync(RunOrder order)
+    internal async Task<RunResult> RunAsync(Scenario scenario)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the hooks are written for the runtime on Linux");
-        Assert.True(order.Bug is null || BugHooks.Names.Contains(order.Bug), $"the bugs are {string.Join(", ", BugHooks.Names)}");
-        Assert.True(new Focus(order.Focus).IsValid, $"the names for a focus are {string.Join(", ", Focus.KnownNames)}");
+        Assert.True(scenario.WhyInvalid() is null, scenario.WhyInvalid());
         _process?.Refresh();
-        if (_process is null || _process.HasExited || _process.WorkingSet64 > MaxMemoryBytes || (order.Bug is not null && !_plantsBugs))
+        if (_process is null || _process.HasExited || _process.WorkingSet64 > MaxMemoryBytes)
         {
             Dispose();
-            _plantsBugs |= order.Bug is not null;
-            var start = PrivateRuntime.StartInfo(_plantsBugs);
+            var start = PrivateRuntime.StartInfo();
             (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
             _process = Process.Start(start)!;
         }
 
-        await _process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(order));
+        await _process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(scenario));
         try
         {
             var line = await _process.StandardOutput.ReadLineAsync().WaitAsync(RunTimeout);
-            return line is null ? new("the simulator has crashed", "", 0, []) : JsonSerializer.Deserialize<RunResult>(line)!;
+            return line is null ? Unfinished("the simulator has crashed") : JsonSerializer.Deserialize<RunResult>(line)!;
         }
         catch (TimeoutException)
         {
             Dispose();
-            return new("the simulator hangs", "", 0, []);
+            return Unfinished("the simulator hangs");
         }
     }
+
+    private static RunResult Unfinished(string why) => new(new(why, why), "", [], []);
 }

@@ -1,8 +1,9 @@
 using System.Text.Json;
 using Tests.Simulation.Federated;
+using Tests.Simulation.Federated.Scenarios;
 
 /// <summary>
-/// The entry point of a <see cref="SimulatorProcess"/>; .NET requires this name, without a namespace. It reads one order from each line
+/// The entry point of a <see cref="SimulatorProcess"/>; .NET requires this name, without a namespace. It reads one scenario from each line
 /// of its input, and prints one result.
 /// </summary>
 internal static class StartupHook
@@ -16,7 +17,9 @@ internal static class StartupHook
         var results = Console.Out;
         while (Console.ReadLine() is { } line)
         {
-            results.WriteLine(JsonSerializer.Serialize(FederationRun.Simulate(JsonSerializer.Deserialize<RunOrder>(line)!)));
+            var before = Environment.CpuUsage.TotalTime;
+            var result = FederationRun.Simulate(JsonSerializer.Deserialize<Scenario>(line)!);
+            results.WriteLine(JsonSerializer.Serialize(result with { ProcessorTime = Environment.CpuUsage.TotalTime - before }));
         }
 
         Environment.Exit(0);

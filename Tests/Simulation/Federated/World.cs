@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -6,6 +7,7 @@ using Protocol.Transport;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Network;
 using Tests.Simulation.Federated.Runtime;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated;
 
@@ -16,24 +18,24 @@ internal sealed class World
 
     private const int MaxSkewMs = 60_000;
 
+    private readonly Scenario _scenario;
+    private readonly Dictionary<string, Prng> _streams = [];
     private FederationImage _ledger = FederationImage.Empty;
 
-    public World(ulong seed, Focus focus, string folder)
+    public World(Scenario scenario, string folder)
     {
-        (Random, Focus, Folder) = (new(seed), focus, folder);
-        Plan = new(Random, focus, seed);
-        Network = new(new(Random.NextBits()), distanceMs: Random.Pick([20, 50, 100]));
+        (_scenario, Folder, Plan) = (scenario, folder, new(scenario));
+        Network = new(TimingOf("network").NextBits(), scenario.DistanceMs);
         foreach (var (index, region) in Plan.Regions.Index())
         {
             AddRegion(region, (byte)(index + 1));
         }
     }
 
+    /// <summary>That of the present run.</summary>
+    public static World Current { get; set; } = null!;
+
     public static long NowMs => Scheduler.Current.NowMs;
-
-    public Prng Random { get; }
-
-    public Focus Focus { get; }
 
     public string Folder { get; }
 
@@ -53,6 +55,8 @@ internal sealed class World
     /// <summary>Whether the present round has no fault. Then clients can rely on more.</summary>
     public bool IsCalm { get; set; }
 
+    public bool HasWaitedInVain { get; private set; }
+
     /// <summary>The newest ledger that a region has had. It tells the checks where to look, never what is right.</summary>
     public FederationImage Ledger => _ledger = Plan.Regions is [var keeper, _]
         ? ControlOf(keeper).Ledger ?? _ledger
@@ -65,16 +69,26 @@ internal sealed class World
 
     /// <summary>A rule that has to hold within three minutes.</summary>
     /// <param name="whyNot">Returns null when it holds.</param>
-    public static async Task EventuallyAsync(string rule, Func<Task<string?>> whyNot)
+    public static async Task EventuallyAsync(string rule, Func<Task<string?>> whyNot, [CallerFilePath] string file = "")
     {
-        var (endMs, pauseMs) = (NowMs + MaxWaitMs, 250);
+        var (endMs, pauseMs) = (NowMs + (rule == Current._scenario.Breaks ? Current._scenario.MaxWaitMs ?? MaxWaitMs : MaxWaitMs), 250);
         while (await whyNot() is { } reason)
         {
+            Current.HasWaitedInVain |= NowMs >= endMs;
             Invariant.Require(rule, NowMs < endMs, reason);
             Story.Detail($"waits: {reason}");
             await Task.Delay(pauseMs = Math.Min(4_000, pauseMs * 3 / 2));
         }
+
+        Rules.Count(rule, file);
     }
+
+    /// <summary>The random stream of an actor.</summary>
+    public Prng RandomOf(string actor) =>
+        _streams.TryGetValue(actor, out var known) ? known : _streams[actor] = Draws.StreamOf(_scenario.Seed, actor);
+
+    /// <summary>The same for what changes with <see cref="Scenario.Timing"/>.</summary>
+    public Prng TimingOf(string actor) => RandomOf($"{actor} with timing {_scenario.Timing}");
 
     public Machine ControlOf(string region) => Machines.Single(machine => machine.Name == region);
 
@@ -97,10 +111,10 @@ internal sealed class World
 
     private void AddRegion(string region, byte number)
     {
-        var skewMs = Plan.Has(Feature.SkewedClocks) ? Random.Next(2 * MaxSkewMs) - MaxSkewMs : 0;
+        var skewMs = Plan.Has(Feature.SkewedClocks) ? RandomOf($"clock of {region}").Next(2 * MaxSkewMs) - MaxSkewMs : 0;
         foreach (var cluster in Plan.Clusters.Where(cluster => cluster.Region == region))
         {
-            var sharesMachine = cluster.Name == region && !cluster.IsKafka && Random.Chance(0.6);
+            var sharesMachine = cluster.Name == region && !cluster.IsKafka && RandomOf($"broker of {region}").Chance(0.6);
             for (var id = 1; id <= cluster.Brokers; id++)
             {
                 Add(id == 1 && sharesMachine ? region : $"{cluster.Name}-{id}", cluster, id);
@@ -117,7 +131,7 @@ internal sealed class World
             Add($"{region}-gateway", cluster: null, id: 0, "gateway");
         }
 
-        if (Plan.Has(Feature.SecondLink) && (region == Plan.Home || Random.Chance(0.5)))
+        if (Plan.Has(Feature.SecondLink) && (region == Plan.Home || RandomOf($"link of {region}").Chance(0.5)))
         {
             Add($"{region}-link", cluster: null, id: 0, "link");
         }

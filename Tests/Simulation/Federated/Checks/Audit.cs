@@ -1,6 +1,7 @@
 using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Grants;
 using Tests.Simulation.Federated.Operating;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Checks;
 
@@ -96,7 +97,7 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
     {
         var region = world.Plan.SharedRegion;
         var forks = world.Ledger.Topics.Values.SelectMany(static topic => topic.Forks);
-        if (!world.Focus.Allows(Command.MoveTenant) || !forks.Any(fork => fork.Region.Name == region && fork.Waiting().Count > 0))
+        if (!forks.Any(fork => fork.Region.Name == region && fork.Waiting().Count > 0))
         {
             return;
         }

@@ -1,4 +1,5 @@
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Checks;
 

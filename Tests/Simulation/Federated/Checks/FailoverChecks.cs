@@ -10,14 +10,14 @@ internal static class FailoverChecks
     public static void RequireHistory(World world, TopicPlan topic, IEnumerable<int> mirrored)
     {
         var missing = Missing(world, topic, mirrored).FirstOrDefault(static write => write.WasAudited == true);
-        Invariant.Require("N7", missing is null, $"{topic} fails over by itself, although no mirror has {missing}");
+        Rules.Require("N7", missing is null, $"{topic} fails over by itself, although no mirror has {missing}");
     }
 
     /// <param name="held">The records on the disks of the new home, when the failover has ended.</param>
     public static void RequireReport(World world, TopicPlan topic, FederatedTopic state, IEnumerable<int> held)
     {
         var missing = Missing(world, topic, held).FirstOrDefault();
-        Invariant.Require("N2", missing is null || LossRules.Open(state).Any(), $"the new home lacks {missing}, and no report is open");
+        Rules.Require("N2", missing is null || LossRules.Open(state).Any(), $"the new home lacks {missing}, and no report is open");
     }
 
     private static IEnumerable<Write> Missing(World world, TopicPlan topic, IEnumerable<int> held) =>

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Checks;
 
@@ -14,9 +15,11 @@ internal sealed class RecordChecks(World world, Round round)
         var (inForks, uncommitted) = (await ReadForksAsync(), await TopicLogs.ReadAsync(world, isCommitted: false));
         foreach (var write in world.History.Writes.Where(write => write.IsOwed && !logs.Replaces(write)))
         {
+            var rule = write.Topic.HasRpoZero ? "N10" : "N4";
             write.Offset ??= logs[write].FirstOrDefault()?.Offset;
             if (logs[write].Any(stored => stored.Offset == write.Offset))
             {
+                Rules.Count(rule);
                 continue;
             }
 
@@ -25,16 +28,16 @@ internal sealed class RecordChecks(World world, Round round)
                 || (IsCompactedAfterAbort(write) && !uncommitted.Has(write) && !inForks.Contains(write.Id)))
             {
                 RequireReport(write);
-                world.Story.Count("records excused: their last copy was on a lost disk");
+                Excuse.LastCopyOnLostDisk.Use();
                 continue;
             }
 
             // If only its commit marker is in the fork, the topic has the record as an aborted one.
             var isKept = inForks.Contains(write.Id) || world.History.Saved.Contains(write.Id) || uncommitted.Has(write)
                 || IsReplacedInFork(write, inForks) || await IsAbortedInMirrorAsync(write);
-            Invariant.Require("N7", isKept, $"{write} is neither in its topic nor in a fork, although no fault has destroyed it");
-            Invariant.Require(write.Topic.HasRpoZero ? "N10" : "N4", round.MayFork(write), $"{write} is not at its offset in the home");
-            world.Story.Count("records excused: in a fork");
+            Rules.Require("N7", isKept, $"{write} is neither in its topic nor in a fork, although no fault has destroyed it");
+            Rules.Require(rule, round.MayFork(write), $"{write} is not at its offset in the home");
+            round.ExcuseForFork(write)?.Use();
             _forked.AddRange(inForks.Contains(write.Id) ? [write] : []);
         }
     }
@@ -46,18 +49,19 @@ internal sealed class RecordChecks(World world, Round round)
         foreach (var write in world.History.Writes.Where(before.Has).Concat(appended).Where(static write => !write.MayBeDeleted))
         {
             write.Offset = before[write].LastOrDefault()?.Offset ?? write.Offset;
-            Invariant.Require("N6", after.Has(write) || after.Replaces(write), $"after the advice, the topic lacks {write}");
+            Rules.Require("N6", after.Has(write) || after.Replaces(write), $"after the advice, the topic lacks {write}");
         }
 
         foreach (var write in world.History.Writes.Where(after.Has))
         {
             var copies = after[write].ToList();
             var hasItsTime = write.Topic.HasAppendTime || copies[0].TimestampMs == write.TimestampMs;
-            Invariant.Require("N3", hasItsTime, $"{write} has another timestamp");
+            Rules.Require("N3", hasItsTime, $"{write} has another timestamp");
 
             // Sequences do not travel to or from Apache Kafka.
             var mayRepeat = (world.Plan.Has(Feature.ApacheKafka) || write.IsDirect) && write.WasRetried;
-            Invariant.Require("N10", copies.Count == 1 || mayRepeat, $"{write} is stored at {copies[0].Offset} and {copies[^1].Offset}");
+            var isOnce = copies.Count == 1 || Excuse.StoredTwice.If(mayRepeat);
+            Rules.Require("N10", isOnce, $"{write} is stored at {copies[0].Offset} and {copies[^1].Offset}");
         }
     }
 
@@ -65,10 +69,10 @@ internal sealed class RecordChecks(World world, Round round)
     /// An old disk goes unnoticed if no other region has got what it lacks, and no report is about local topics. The removal of a lost
     /// region closes the reports about it.
     /// </summary>
-    private void RequireReport(Write write) => Invariant.Require(
+    private void RequireReport(Write write) => Rules.Require(
         "N2",
-        round.Has(Fault.OldDisks) || round.LosesDisksOf(round.RemovedRegion)
-            || world.Find(write.Topic) is not { } topic || LossRules.Open(topic).Any(),
+        (world.Find(write.Topic) is { } topic && LossRules.Open(topic).Any()) || Excuse.LossWithoutReport.If(
+            round.Has(Fault.OldDisks) || round.LosesDisksOf(round.RemovedRegion) || world.Find(write.Topic) is null),
         $"{write} is lost without an open report");
 
     /// <summary>A home compacts what its mirrors have. If a mirror then loses its disk, the fork has only the key's later record.</summary>
@@ -115,14 +119,14 @@ internal sealed class RecordChecks(World world, Round round)
         foreach (var topic in world.Plan.Topics.Select(world.Find).OfType<FederatedTopic>())
         {
             var names = topic.Forks.Where(static fork => fork.Ranges.Count > 0).Select(fork => ForkRules.KeyOf(topic, fork)).ToList();
-            Invariant.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
+            Rules.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
             foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
             {
                 world.History.HasForkOnKafka |= fork.InTopic is not null;
                 var name = fork.InTopic ?? fork.Topic;
                 var records = await world.ReadAsync(fork.Region.Name, name, isCommitted: false);
-                var isExplained = round.MayDiverge || BeginsWithLateWrites(topic, fork, records);
-                Invariant.Require("N3", isExplained, $"{fork.Region} has the fork {fork.Topic}, although no fault explains it");
+                var isExplained = round.MayDiverge || Excuse.ForkOfLateWrites.If(BeginsWithLateWrites(topic, fork, records));
+                Rules.Require("N3", isExplained, $"{fork.Region} has the fork {fork.Topic}, although no fault explains it");
                 found.UnionWith(records.Select(static record => record.Id));
 
                 // Apache Kafka compacts without waiting for mirrors. Our brokers wait, but a mirror may lose its disk afterwards.

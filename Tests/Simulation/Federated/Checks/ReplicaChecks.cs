@@ -1,5 +1,6 @@
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Checks;
 
@@ -35,7 +36,7 @@ internal sealed class ReplicaChecks(World world)
             var lost = reader.Records.Except(log).Where(record => round.WasRemoved(world.History.Writes[record.Id])).ToList();
             if (lost.Exists(record => !reader.Topic.IsCompacted || log.Exists(other => other.Offset == record.Offset)))
             {
-                world.Story.Count("records excused: read before their disk was lost", lost.Count);
+                Excuse.ReadBeforeLostDisk.Use();
                 reader.Rewind();
                 await reader.CatchUpAsync();
             }

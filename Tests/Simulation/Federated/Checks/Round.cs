@@ -3,6 +3,7 @@ using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Tests.Simulation.Federated.Operating;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Checks;
 
@@ -22,8 +23,6 @@ internal sealed class Round(World world)
 
     /// <summary>The regions of the faults that have begun and not ended.</summary>
     public List<string> Troubled { get; } = [];
-
-    public bool HasSlowLinks { get; } = world.Focus.Has(Focus.SlowLinks, world.Random.Chance(0.4));
 
     /// <summary>Those that the product has accepted.</summary>
     public HashSet<Command> Commands { get; } = [];
@@ -77,31 +76,31 @@ internal sealed class Round(World world)
         }
     }
 
-    /// <summary>Whether a record may be in a fork instead of its topic.</summary>
-    public bool MayFork(Write write)
+    /// <summary>Why a record may be in a fork instead of its topic; null if it must not.</summary>
+    public Excuse? ExcuseForFork(Write write)
     {
         // A home gets its records back only from the replicas that answer in time.
         if (_removed.Contains(write.Id) && (Faults.Count > 1 || Has(Fault.OldDiskOfOne)))
         {
-            return true;
+            return Excuse.ForkAfterLostDisk;
         }
 
         // An old disk has the record, but not its commit marker. The intact replica has kept both.
         if (Has(Fault.OldDiskOfOne) && write.Transaction is not null && world.History.Saved.Contains(write.Id))
         {
-            return true;
+            return Excuse.ForkOfLostMarker;
         }
 
         // It was written to a deleted topic that an old disk has brought back, or to one that a restored ledger does not know.
         if ((LosesDisks || Has(Fault.OldLedger)) && write.Topic.Name == Plan.DeletedTopic && world.History.Saved.Contains(write.Id))
         {
-            return true;
+            return Excuse.ForkOfReturnedTopic;
         }
 
         // It was written to a cluster that the tenant had left.
         if (write.IsDirect && world.History.Saved.Contains(write.Id))
         {
-            return true;
+            return Excuse.DirectWriteInOldCopy;
         }
 
         var unit = world.Plan.Topics.Where(topic => topic == write.Topic || (topic.IsInBundle && write.Topic.IsInBundle));
@@ -113,8 +112,16 @@ internal sealed class Round(World world)
         // which the next home may lack although it has the first copy.
         var isStoredTwice = failovers.SkipLast(1).Any(one =>
             world.ClusterIn(one.To.Name).IsKafka && one.Safe.Contains(write.Id) && write.AcknowledgedMs > one.BegunMs);
-        return !isPromised && (isStoredTwice || failovers.Exists(one => write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id)));
+        var isUnsafe = failovers.Exists(one => write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id));
+        if (isPromised || !(isStoredTwice || isUnsafe))
+        {
+            return null;
+        }
+
+        return isUnsafe ? Excuse.ForkAfterFailover : Excuse.ForkAfterRetryOnKafka;
     }
+
+    public bool MayFork(Write write) => ExcuseForFork(write) is not null;
 
     /// <summary>Whether a coordinator knew that a failover had taken a transaction's record, when it was asked to commit.</summary>
     public bool WasKnownLost(Write write) => world.Plan.Clusters.TrueForAll(static cluster => !cluster.IsKafka)
@@ -197,7 +204,7 @@ internal sealed class Round(World world)
         world.Story.Tell($"{topic} fails over from {before.Home} to {now.Home}");
         world.Story.Count("failovers");
         HasUncutFailover |= topic.IsInBundle && world.Plan.Has(Feature.ApacheKafka) && world.Ledger.CutBundleOf(now) is null;
-        Invariant.Require("N4", Faults.Count > 0, $"{topic} fails over without a fault");
+        Rules.Require("N4", Faults.Count > 0, $"{topic} fails over without a fault");
 
         // N4: the new home also gets what the mirrors have that it reaches. Apache Kafka gets only a part of that.
         var gathers = IsCalm(now.Home.Name) && !world.ClusterIn(now.Home.Name).IsKafka;

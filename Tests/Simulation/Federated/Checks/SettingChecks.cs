@@ -1,6 +1,7 @@
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Checks;
 
@@ -65,8 +66,8 @@ internal sealed class SettingChecks(World world)
         if (!values.ContainsKey(found))
         {
             var isExcused = round.LosesDisks && round.Faults.Count > 1;
-            Invariant.Require("N8", isExcused, $"{orders} has {ChangedSetting}={found}, not {string.Join(" or ", values.Keys)}");
-            world.Story.Count("settings excused: lost with a disk during another fault");
+            Rules.Require("N8", isExcused, $"{orders} has {ChangedSetting}={found}, not {string.Join(" or ", values.Keys)}");
+            Excuse.SettingLostWithDisk.Use();
         }
 
         values.Clear();

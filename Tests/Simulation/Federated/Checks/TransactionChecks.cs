@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Checks;
 
@@ -30,16 +31,21 @@ internal static class TransactionChecks
         {
             var writes = transaction.Writes;
             var isSeen = writes.Exists(logs.Has);
-            Invariant.Require("N10", !isSeen || transaction.Outcome != Outcome.Aborted, $"consumers get {transaction}");
+            Rules.Require("N10", !isSeen || transaction.Outcome != Outcome.Aborted, $"consumers get {transaction}");
             var wasRefused = transaction.Outcome == Outcome.Unknown && !isSeen;
-            Invariant.Require("N10", !wasRefused || round.Faults.Count > 0, $"a planned move has aborted {transaction}");
+            Rules.Require("N10", !wasRefused || round.Faults.Count > 0, $"a planned move has aborted {transaction}");
+            if (isSeen && writes[0].Topic.IsInBundle)
+            {
+                Rules.Count("B1");
+            }
+
             foreach (var write in writes.Where(write => isSeen && !logs.Has(write) && !logs.Replaces(write)))
             {
                 var mayBeSplit = !write.Topic.IsInBundle || round.HasUncutFailover;
-                Invariant.Require("B1", mayBeSplit, $"record {write.Id} is missing from {transaction}");
+                Rules.Require("B1", mayBeSplit, $"record {write.Id} is missing from {transaction}");
                 var isExcused = (round.MayFork(write) && !round.WasKnownLost(write)) || round.WasRemoved(write);
-                Invariant.Require("N10", isExcused, $"record {write.Id} is missing from {transaction}");
-                world.Story.Count("records excused: missing from a transaction without a cut");
+                Rules.Require("N10", isExcused, $"record {write.Id} is missing from {transaction}");
+                Excuse.MissingFromTransaction.Use();
             }
         }
     }
@@ -52,7 +58,7 @@ internal static class TransactionChecks
             var isSettled = world.History.Settled.Contains(subject) && !round.HasUnfilledHome;
             if ((round.HasUncutFailover || isOfFork) && !isSettled && world.History.Uncut.Add(subject))
             {
-                world.Story.Count("records excused: repeated or skipped by a bundle without a cut");
+                Excuse.BundleWithoutCut.Use();
             }
 
             return world.History.Uncut.Contains(subject);
@@ -63,13 +69,13 @@ internal static class TransactionChecks
         var processed = logs.Records[world.Plan["app-output"]]
             .SelectMany(output => world.History.Writes[output.Id].Transaction!.Input).ToList();
         var missing = processed.Except(logs.Records[input]).FirstOrDefault(record => !IsExcused(record));
-        Invariant.Require("B2", missing is null, $"the home lacks the input {missing}, but has its output");
+        Rules.Require("B2", missing is null, $"the home lacks the input {missing}, but has its output");
         foreach (var record in logs.Records[input].Where(static record => record.Partition == 0))
         {
             var times = processed.Count(record.Equals);
             var isRight = times == (record.Offset < offset ? 1 : 0)
                 || IsExcused(record, times == 0 && forked.Exists(one => one.Input.Contains(record)));
-            Invariant.Require("B3", isRight, $"the group is at {offset}, and {record} has {times} outputs");
+            Rules.Require("B3", isRight, $"the group is at {offset}, and {record} has {times} outputs");
             world.History.Settled.UnionWith(record.Offset < offset ? [record] : []);
         }
 
@@ -82,9 +88,9 @@ internal static class TransactionChecks
             // A truncation of the whole input lowers an offset to 0, also one that the commit log has forgotten. That skips nothing.
             var hasLostAllInput = world.History.Transactions.Exists(one =>
                 one.Input is [{ Offset: 0 } first, ..] && !logs.Records[input].Contains(first));
-            var isRight = found == kept || ((found, kept) == (0, -1) && hasLostAllInput)
+            var isRight = found == kept || Excuse.BundleLostAllInput.If((found, kept) == (0, -1) && hasLostAllInput)
                 || IsExcused(group.Key, found > kept && group.Intersect(forked).Any(one => found <= one.Commit!.Value.Offset));
-            Invariant.Require("B3", isRight, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
+            Rules.Require("B3", isRight, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
             world.History.Settled.UnionWith(group.Count() == BundleJob.CommitsPerGroup ? [group.Key] : []);
         }
     }

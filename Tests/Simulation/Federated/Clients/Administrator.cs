@@ -1,5 +1,6 @@
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Checks;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -26,9 +27,9 @@ internal sealed class Administrator(World world, string region) : Application(wo
 
         var list = await client.CallAsync(new MetadataRequest { Topics = null }, 12, static (MetadataResponse _) => 0);
         var exists = list.Topics.Exists(static topic => topic.Name == Topic);
-        Invariant.Require("N8", !World.IsCalm || exists != !_exists, $"{Topic} {(exists ? "has returned" : "is gone")} in {region}");
+        Rules.Require("N8", !World.IsCalm || exists != !_exists, $"{Topic} {(exists ? "has returned" : "is gone")} in {region}");
         await (exists ? DeleteAsync(client) : CreateAsync(client));
-        (_exists, _changesMs) = (World.IsCalm ? !exists : null, World.NowMs + MinLifetimeMs + World.Random.Next(MaxLifetimeMs));
+        (_exists, _changesMs) = (World.IsCalm ? !exists : null, World.NowMs + MinLifetimeMs + Random.Next(MaxLifetimeMs));
     }
 
     protected override void Restart() => _exists = null;

@@ -1,3 +1,4 @@
+using Kernel.Machines;
 using Tests.Simulation.Federated.Following;
 
 namespace Tests.Simulation.Federated.Clients;
@@ -13,7 +14,13 @@ internal abstract class Application(World world)
     /// <summary>Whether it belongs to the tenant that reads shared topics.</summary>
     public bool IsOfReader { get; init; }
 
+    /// <summary>Its own stream.</summary>
+    public Prng Random => field ??= world.RandomOf($"{GetType().Name} {Subject} {IsOfReader}");
+
     protected World World => world;
+
+    /// <summary>Tells it from the other applications of its type.</summary>
+    protected virtual string Subject => "";
 
     /// <inheritdoc cref="KafkaClient.Software"/>
     protected virtual string? Software => null;
@@ -26,7 +33,7 @@ internal abstract class Application(World world)
         if (region != _client?.Region)
         {
             _client?.Dispose();
-            var gateway = world.Random.Pick(world.GatewaysOf(region));
+            var gateway = Random.Pick(world.GatewaysOf(region));
             var (access, port) = IsOfReader ? (world.ReaderAccess, MachineConfig.SignInPort) : (null, MachineConfig.GatewayPort);
             _client = new(world, region) { Software = Software, Server = (gateway, port), Zone = gateway.Zone, Access = access };
             Restart();
@@ -65,5 +72,5 @@ internal abstract class Application(World world)
 
     /// <summary>Stays in a region as long as that has the topic.</summary>
     protected string AnyRegionOf(TopicPlan topic, string? present) =>
-        present is not null && world.RegionsOf(topic).Contains(present) ? present : world.Random.Pick(world.RegionsOf(topic));
+        present is not null && world.RegionsOf(topic).Contains(present) ? present : Random.Pick(world.RegionsOf(topic));
 }

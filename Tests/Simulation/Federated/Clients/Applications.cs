@@ -3,6 +3,7 @@ using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Following;
 using Tests.Simulation.Federated.Grants;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -35,7 +36,7 @@ internal sealed class Applications
 
         if (plan.Has(Feature.Bundle))
         {
-            _all.Add(new Producer(world, plan["app-input"], world.Random.Pick(plan.Regions)));
+            _all.Add(new Producer(world, plan["app-input"], world.RandomOf("region of the input").Pick(plan.Regions)));
             _all.Add(new Producer(world, plan["app-state"], plan.Home));
             _all.Add(new BundleJob(world) { Followers = Followers });
         }
@@ -52,7 +53,7 @@ internal sealed class Applications
 
         if (plan.Has(Feature.Deletions))
         {
-            _all.Add(new Producer(world, plan[Plan.DeletedTopic], world.Random.Pick(plan.Regions)));
+            _all.Add(new Producer(world, plan[Plan.DeletedTopic], world.RandomOf("region of the notes").Pick(plan.Regions)));
         }
 
         if (plan.Has(Feature.Schemas))
@@ -123,7 +124,7 @@ internal sealed class Applications
         await StopAsync(Member);
 
         // Otherwise the member has crashed. Apache Kafka would take no offsets until the crashed members there have timed out.
-        var leaves = _world.Plan.Has(Feature.ApacheKafka) || _world.Random.Chance(0.5);
+        var leaves = _world.Plan.Has(Feature.ApacheKafka) || _world.RandomOf("end of the group").Chance(0.5);
         var hasStopped = await Member.StopAsync(leaves);
         var before = _world.Find(Member.Topic)!;
         var code = await move();
@@ -132,7 +133,7 @@ internal sealed class Applications
             var offset = await _world.AskAsync(home, "read offsets", client => client.CommittedAsync(GroupMember.Group, Member.Topic));
             var hasFailedOver = _world.Find(Member.Topic)!.LastFailover != before.LastFailover;
             var last = Member.LastCommits[0];
-            Invariant.Require("N9", hasFailedOver || Member.IsLast(offset), $"after the move, {home} has {offset}, not {last}");
+            Rules.Require("N9", hasFailedOver || Member.IsLast(offset), $"after the move, {home} has {offset}, not {last}");
         }
 
         Start(Member);
@@ -156,7 +157,7 @@ internal sealed class Applications
         while (_wanted.Contains(application))
         {
             await application.TryStepAsync();
-            await Task.Delay(1 + _world.Random.Next(MaxPauseMs));
+            await Task.Delay(1 + application.Random.Next(MaxPauseMs));
         }
     }
 }

@@ -32,7 +32,7 @@ internal sealed class DirectWriter(World world, Round round, ClusterPlan cluster
             if (!hasLeft && (hasLeft = world.ClusterIn(cluster.Region) != cluster))
             {
                 var isNew = World.NowMs - beganMs < WatchedMs;
-                Invariant.Require("N7", isNew || round.Faults.Count > 1, $"the tenant leaves {cluster.Name} while a client writes there");
+                Rules.Require("N7", isNew || round.Faults.Count > 1, $"the tenant leaves {cluster.Name} while a client writes there");
             }
         }
     }
@@ -54,7 +54,8 @@ internal sealed class DirectWriter(World world, Round round, ClusterPlan cluster
 
     private async Task WriteAsync(KafkaClient client, TopicPlan topic, bool isOwed)
     {
-        var write = ProducerSession.NewWrite(world, topic, world.Random.Next(TopicPlan.Partitions), transaction: null);
+        var partition = world.RandomOf($"direct writer to {cluster.Name}").Next(TopicPlan.Partitions);
+        var write = ProducerSession.NewWrite(world, topic, partition, transaction: null);
         write.IsDirect = true;
         try
         {

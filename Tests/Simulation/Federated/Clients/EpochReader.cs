@@ -1,4 +1,6 @@
 using Protocol.Wire;
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -8,6 +10,7 @@ namespace Tests.Simulation.Federated.Clients;
 /// </summary>
 internal sealed class EpochReader(World world, TopicPlan topic, string region) : Application(world)
 {
+    private readonly string _firstRegion = region;
     private long _position;
     private int _lastEpoch = -1;
     private int? _leaderEpoch;
@@ -40,6 +43,8 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         }
     }
 
+    protected override string Subject => $"{topic} {_firstRegion}";
+
     protected override string ChooseRegion(string? present)
     {
         if (_isRewindDue)
@@ -70,8 +75,9 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         {
             // Only a log that is copied again may end below a position without a new leader epoch. Then: auto.offset.reset=earliest.
             var isExplained = World.Plan.Has(Feature.ApacheKafka) || World.History.HasCopiedLogs;
-            Invariant.Require("F2", Followers?.KeepPositions != true, $"without a fault, a follower is out of range at {_position}");
-            Invariant.Require("N5", isExplained, $"in {Region}, the reader's position {_position} is out of range");
+            Rules.Require("F2", Followers?.KeepPositions != true, $"without a fault, a follower is out of range at {_position}");
+            Rules.Require("N5", isExplained, $"in {Region}, the reader's position {_position} is out of range");
+            Excuse.ReaderOutOfRange.Use();
             Rewind();
         }
     }
@@ -84,7 +90,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         var epoch = await client.LeaderEpochAsync(topic.Name, partition: 0);
 
         // The Java client would ignore such metadata for ever.
-        Invariant.Require("N5", !World.IsCalm || epoch >= _highestEpoch, $"in {Region}, the leader epoch goes back to {epoch}");
+        Rules.Require("N5", !World.IsCalm || epoch >= _highestEpoch, $"in {Region}, the leader epoch goes back to {epoch}");
         _highestEpoch = World.IsCalm ? epoch : -1;
         if (_lastEpoch < 0)
         {
@@ -96,7 +102,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         if (end.Offset < _position)
         {
             var mayGoBack = Followers?.KeepPositions != true || Followers.MayGoBackTo(partition: 0, end.Offset);
-            Invariant.Require("F2", mayGoBack, $"without a fault, a follower goes back to {end.Offset}");
+            Rules.Require("F2", mayGoBack, $"without a fault, a follower goes back to {end.Offset}");
             World.Story.Count("truncations that readers noticed");
             Records.RemoveAll(record => record.Offset >= end.Offset);
             (_position, _lastEpoch) = (Math.Max(0, end.Offset), end.Epoch);

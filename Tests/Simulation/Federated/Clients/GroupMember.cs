@@ -1,5 +1,7 @@
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -66,7 +68,7 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
     protected override async Task StepAsync(KafkaClient client)
     {
         var isNew = _member is null;
-        var (id, epoch) = _member ?? ($"{World.Random.NextGuid():N}", 0);
+        var (id, epoch) = _member ?? ($"{Random.NextGuid():N}", 0);
         _joined.AddRange(isNew ? [(client.Region, id)] : []);
         var heartbeat = new ConsumerGroupHeartbeatRequest
         {
@@ -79,7 +81,7 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
         {
             _position = await client.CommittedAsync(Group, topic);
             var isKept = !World.IsCalm || Region != client.Region || IsLast(_position);
-            Invariant.Require("N9", isKept, $"without a fault, {Region} has lost the group's last commit, and has {_position}");
+            Rules.Require("N9", isKept, $"without a fault, {Region} has lost the group's last commit, and has {_position}");
         }
 
         _position = await ReadAsync(client, Math.Max(0, _position));

@@ -46,7 +46,7 @@ internal sealed class KeyWriter(World world, Func<string, string, HttpContent?, 
         foreach (var same in _seen.GroupBy(static key => key.Version).Where(_ => !mayRepeat).ToList())
         {
             var material = same.First().Material;
-            Invariant.Require("N1", same.All(key => key.Material == material), $"two keys have the version {same.Key}");
+            Rules.Require("N1", same.All(key => key.Material == material), $"two keys have the version {same.Key}");
             var mayBeMissing = mayLose || !same.Any(static key => key.IsEverywhere);
             await World.EventuallyAsync("N2", async () =>
             {

@@ -2,6 +2,7 @@ using System.Text;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -29,7 +30,8 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
     {
         // A home that keeps records for ever has some that are too old for the standard retention.
         var age = TimeSpan.FromDays(world.Plan.Has(Feature.OtherDefaults) && !topic.IsLocal ? 30 : 0);
-        var write = new Write(world.History.Writes.Count, topic, partition, world.Random.Next(Keys), transaction)
+        var key = world.RandomOf($"keys of {topic}-{partition}").Next(Keys);
+        var write = new Write(world.History.Writes.Count, topic, partition, key, transaction)
         {
             TimestampMs = (DateTimeOffset.UtcNow - age).ToUnixTimeMilliseconds(),
         };

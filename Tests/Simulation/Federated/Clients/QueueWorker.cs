@@ -1,5 +1,6 @@
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -16,7 +17,8 @@ internal sealed class QueueWorker(World world, TopicPlan topic) : Application(wo
     private const sbyte Accept = 1;
     private const sbyte Reject = 3;
 
-    private readonly string _id = Convert.ToBase64String(world.Random.NextGuid().ToByteArray())[..22].Replace('+', '-').Replace('/', '_');
+    private readonly string _id =
+        Convert.ToBase64String(world.RandomOf("ids of workers").NextGuid().ToByteArray())[..22].Replace('+', '-').Replace('/', '_');
     private int _epoch;
 
     public TopicPlan Topic => topic;

@@ -26,7 +26,7 @@ internal sealed class SchemaWriter(World world) : Application(world)
         var mayRepeat = round.Has(Fault.OldDisks) || round.Has(Fault.OldDiskOfOne) || round.Has(Fault.OldLedger);
         var twice = _registered.GroupBy(static one => one.Id)
             .FirstOrDefault(same => _audited.ContainsKey(same.Key) || (same.Count() > 1 && !mayRepeat));
-        Invariant.Require("N1", twice is null, $"two schemas have the id {twice?.Key}");
+        Rules.Require("N1", twice is null, $"two schemas have the id {twice?.Key}");
 
         var lastFailover = World.Ledger.Topics["demo._schemas"].LastFailover;
         var mayLose = mayRepeat || round.LosesDisks || lastFailover != _lastFailover;
@@ -42,7 +42,8 @@ internal sealed class SchemaWriter(World world) : Application(world)
                 }
 
                 var isExcused = !_audited.ContainsKey(same.Key) && (size == 0 ? mayLose : mayRepeat);
-                Invariant.Require("N2", same.Contains(size) || isExcused, $"the id {same.Key} names schema {size}, not {same.First()}");
+                var isRight = same.Contains(size) || Excuse.SchemaLostOrRepeated.If(isExcused);
+                Rules.Require("N2", isRight, $"the id {same.Key} names schema {size}, not {same.First()}");
                 _ = size > 0 && _audited.TryAdd(same.Key, size);
                 return null;
             });
@@ -75,7 +76,7 @@ internal sealed class SchemaWriter(World world) : Application(world)
         }
     }
 
-    protected override string ChooseRegion(string? present) => World.Random.Pick(World.Plan.Regions);
+    protected override string ChooseRegion(string? present) => Random.Pick(World.Plan.Regions);
 
     protected override async Task StepAsync(KafkaClient client)
     {

@@ -1,5 +1,6 @@
 using Protocol.Wire;
 using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -14,9 +15,14 @@ internal abstract class TransactionalJob(World world, string transactionalId) : 
         var transaction = new Transaction();
         World.History.Transactions.Add(transaction);
         await FillAsync(_session, transaction);
-        var isLong = World.Random.Chance(World.Plan.Has(Feature.LongTransactions) ? 0.15 : 0.01);
-        await Task.Delay(isLong ? 25_000 : World.Random.Pick([0, 0, 0, 300, 2_500]));
-        var commits = World.Random.Chance(0.85);
+        var isLong = Random.Chance(World.Plan.Has(Feature.LongTransactions) ? 0.15 : 0.01);
+        if (isLong)
+        {
+            ProtocolSteps.Current?.Reach(ProtocolSteps.LongTransaction);
+        }
+
+        await Task.Delay(isLong ? 25_000 : Random.Pick([0, 0, 0, 300, 2_500]));
+        var commits = Random.Chance(0.85);
         (transaction.Outcome, transaction.EndSentMs) = (commits ? Outcome.Unknown : Outcome.Aborted, World.NowMs);
         await _session.EndAsync(commits);
         (transaction.Outcome, transaction.EndedMs) = (commits ? Outcome.Committed : Outcome.Aborted, World.NowMs);
@@ -29,7 +35,7 @@ internal abstract class TransactionalJob(World world, string transactionalId) : 
 
     protected async Task WriteAsync(ProducerSession session, Transaction transaction, string topic)
     {
-        var partition = World.Random.Next(TopicPlan.Partitions);
+        var partition = Random.Next(TopicPlan.Partitions);
         await session.AddPartitionAsync(World.Plan[topic], partition);
         await session.WriteAsync(World.Plan[topic], partition, transaction);
     }
@@ -39,12 +45,12 @@ internal abstract class TransactionalJob(World world, string transactionalId) : 
 internal sealed class HomeJob(World world) : TransactionalJob(world, "job")
 {
     /// <summary>With librdkafka, each transaction begins with a group's offset.</summary>
-    protected override string? Software { get; } = world.Random.Chance(0.5) ? "librdkafka" : null;
+    protected override string? Software { get; } = world.RandomOf("library of the job").Chance(0.5) ? "librdkafka" : null;
 
     protected override string ChooseRegion(string? present) => World.HomeOf(World.Plan["orders"]);
 
     /// <summary>These errors end an application.</summary>
-    protected override void Check(RequestFailedException failure) => Invariant.Require(
+    protected override void Check(RequestFailedException failure) => Rules.Require(
         "N10",
         !World.IsCalm || failure.Error is not (ErrorCode.ProducerFenced or ErrorCode.InvalidProducerIdMapping),
         $"without a fault, the job gets {failure.Message}");
@@ -70,7 +76,7 @@ internal sealed class BundleJob(World world) : TransactionalJob(world, "app-job"
     private readonly TopicPlan _input = world.Plan["app-input"];
     private int _commits;
 
-    protected override string ChooseRegion(string? present) => AnyRegionOf(_input, World.Random.Chance(0.05) ? null : present);
+    protected override string ChooseRegion(string? present) => AnyRegionOf(_input, Random.Chance(0.05) ? null : present);
 
     protected override async Task FillAsync(ProducerSession session, Transaction transaction)
     {
@@ -83,7 +89,7 @@ internal sealed class BundleJob(World world) : TransactionalJob(world, "app-job"
         await session.SendOffsetAsync(Group, _input, fetched);
 
         // After a failover, only the absence of an offset undoes a group's first transactions.
-        if (World.Random.Chance(0.3))
+        if (Random.Chance(0.3))
         {
             transaction.Commit = ($"{Group}-{_commits++ / CommitsPerGroup}", fetched.Next);
             await session.SendOffsetAsync(transaction.Commit.Value.Group, _input, fetched);

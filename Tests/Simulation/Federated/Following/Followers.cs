@@ -1,5 +1,6 @@
 using Federation.Core.Clients;
 using Federation.Core.Drills;
+using Kernel.Machines;
 using Protocol.Transport;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Operating;
@@ -26,7 +27,8 @@ internal sealed class Followers(World world)
     private bool _isAuditing;
 
     /// <summary>The region of their only configured address.</summary>
-    public string Seed { get; } = world.Random.Chance(0.75) ? world.Plan.Home : world.Random.Pick(world.Plan.Regions);
+    public string Seed { get; } =
+        world.RandomOf("seed of followers") is var random && random.Chance(0.75) ? world.Plan.Home : random.Pick(world.Plan.Regions);
 
     public TopicPlan Topic => world.Plan[Plan.FollowedTopic];
 
@@ -62,7 +64,7 @@ internal sealed class Followers(World world)
 
     public FollowingClient Connect(int deliveryTimeoutMs)
     {
-        _clients.Add(new(world, this) { DeliveryTimeoutMs = deliveryTimeoutMs });
+        _clients.Add(new(world, this, world.RandomOf($"follower {_clients.Count}")) { DeliveryTimeoutMs = deliveryTimeoutMs });
         World.Watch(_clients[^1].WatchConnectionsAsync());
         return _clients[^1];
     }
@@ -70,14 +72,15 @@ internal sealed class Followers(World world)
     public async Task SetUpAsync(Fed fed)
     {
         Access = await fed.CreateCredentialAsync(Principal);
-        var standby = $"standby {world.Random.Pick(world.Plan.Regions.Except([Seed]))} --region {Seed} --principal {Principal}";
-        await fed.UntilDoneAsync($"clients {(world.Random.Chance(0.7) ? standby : "follow on")} --tenant demo");
-        var isClassic = world.Random.Chance(0.5);
+        var random = world.RandomOf("followers");
+        var standby = $"standby {random.Pick(world.Plan.Regions.Except([Seed]))} --region {Seed} --principal {Principal}";
+        await fed.UntilDoneAsync($"clients {(random.Chance(0.7) ? standby : "follow on")} --tenant demo");
+        var isClassic = random.Chance(0.5);
         world.Story.Tell($"the followers begin in {Seed}, with the {(isClassic ? "classic" : "consumer")} protocol");
         foreach (var id in (string[])["first", "second"])
         {
             _members.Add(isClassic ? new ClassicMember(this) : new ConsumerMember(this, id));
-            World.Watch(RunAsync(_members[^1]));
+            World.Watch(RunAsync(_members[^1], world.RandomOf($"{id} member")));
         }
     }
 
@@ -97,7 +100,7 @@ internal sealed class Followers(World world)
             var isLoss = Routing.IsAfterLoss && !world.IsCalm;
             world.Story.Count(isLoss ? "followers sent away after a loss" : "followers handed over");
             var isExplained = AreSent || round.Has(Fault.OldLedger) || isLoss;
-            Invariant.Require("F4", isExplained, $"without a command or a loss, {Region} takes the followers from {before}");
+            Rules.Require("F4", isExplained, $"without a command or a loss, {Region} takes the followers from {before}");
             if (isLoss)
             {
                 var isFenced = world.Ledger.Topics.Values.Any(
@@ -137,13 +140,13 @@ internal sealed class Followers(World world)
     public void RequireServing(GatewayView gateway)
     {
         var (serves, bootedMs) = ($"{gateway.Machine.Name} serves a follower", gateway.Machine.BootedMs);
-        Invariant.Require("F4", !gateway.IsCurrent || gateway.Region == Region || MayBeginAgain, $"{serves} that belongs to {Region}");
+        Rules.Require("F4", !gateway.IsCurrent || gateway.Region == Region || MayBeginAgain, $"{serves} that belongs to {Region}");
         if (gateway.Region != Region && LossAfter(gateway) is { } loss
             && gateway.Routing.Routes.SpareOf(Principal, loss.Region) is not null)
         {
             var hasJustReturned = bootedMs > loss.AtMs && World.NowMs < bootedMs + CutOffWatch.Patience.TotalMilliseconds;
-            Invariant.Require("F4", !hasJustReturned, $"{serves} after its start, before it has the ledger");
-            Invariant.Require("F4", !loss.IsFenced || gateway.SentMs < loss.AtMs, $"{serves} after its lease has ended");
+            Rules.Require("F4", !hasJustReturned, $"{serves} after its start, before it has the ledger");
+            Rules.Require("F4", !loss.IsFenced || gateway.SentMs < loss.AtMs, $"{serves} after its lease has ended");
         }
     }
 
@@ -172,7 +175,7 @@ internal sealed class Followers(World world)
             .FindAll(one => world.History.Writes[one.Id] is { WasAudited: null } write && write.Offset == one.Offset);
         foreach (var (earlier, later) in acknowledged.Zip(acknowledged.Skip(1)))
         {
-            Invariant.Require("F2", earlier.Partition != later.Partition || earlier.Id < later.Id, $"{earlier} has overtaken {later}");
+            Rules.Require("F2", earlier.Partition != later.Partition || earlier.Id < later.Id, $"{earlier} has overtaken {later}");
         }
     }
 
@@ -198,12 +201,12 @@ internal sealed class Followers(World world)
         _isAuditing = false;
     }
 
-    private async Task RunAsync(Member member)
+    private async Task RunAsync(Member member, Prng random)
     {
         while (true)
         {
-            await member.StepAsync(commits: _isAuditing || world.Random.Chance(0.15));
-            await Task.Delay(1 + world.Random.Next(MaxPauseMs));
+            await member.StepAsync(commits: _isAuditing || random.Chance(0.15));
+            await Task.Delay(1 + random.Next(MaxPauseMs));
         }
     }
 

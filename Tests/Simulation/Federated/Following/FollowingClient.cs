@@ -1,5 +1,7 @@
+using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Following;
@@ -8,7 +10,7 @@ namespace Tests.Simulation.Federated.Following;
 /// Finds its brokers as client libraries do. It asks its seed or any broker of the last metadata, and sends each request to the leader or
 /// the coordinator that it was told. Like the Java client, it ignores a leader whose epoch is lower than one that it has seen.
 /// </summary>
-internal sealed class FollowingClient(World world, Followers followers) : KafkaClient(world, followers.Seed)
+internal sealed class FollowingClient(World world, Followers followers, Prng random) : KafkaClient(world, followers.Seed)
 {
     private const int MetadataMaxAgeMs = 15_000;
     private const int IdleMs = 15_000;
@@ -160,13 +162,18 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
     {
         var (known, leader) = (_leaders.GetValueOrDefault(partition), _brokers.GetValueOrDefault(node));
         Story.Detail($"{Last.Machine.Name} names {leader?.Name} for {partition} in epoch {epoch}; the follower has {known?.Epoch}");
+        if (known is not null && leader is not null && known.Region != leader.Region && epoch >= known.Epoch)
+        {
+            Rules.Count("F3");
+        }
+
         if (epoch >= 0 && epoch < known?.Epoch)
         {
             // Within a region, a broker's metadata may be behind. And a gateway may not know yet that the client has left.
             var hasArrived = leader?.Region == followers.Region && known.Region != leader.Region && Last.IsCurrent;
-            Invariant.Require(
+            Rules.Require(
                 "F3",
-                !hasArrived || followers.MayBeginAgain,
+                !hasArrived || Excuse.LowerEpochForFollowers.If(followers.MayBeginAgain),
                 $"the leader epoch of {partition} goes down from {known.Epoch} in {known.Region} to {epoch} in {leader?.Region}");
             return;
         }
@@ -180,7 +187,7 @@ internal sealed class FollowingClient(World world, Followers followers) : KafkaC
         Server = (broker, MachineConfig.SignInPort), Software = "apache-kafka-java", Access = followers.Access, Zone = Server.Machine.Zone,
     };
 
-    private Machine AnyBroker() => World.Random.Pick(_brokers.Values.Append(Server.Machine));
+    private Machine AnyBroker() => random.Pick(_brokers.Values.Append(Server.Machine));
 
     private Dictionary<int, Machine> BrokersOf(MetadataResponse answer) =>
         answer.Brokers.ToDictionary(static broker => broker.NodeId, broker => MachineAt(broker.Host));

@@ -27,16 +27,20 @@ internal sealed class Readings(World world, Followers followers)
         if (_newest[reader.Partition] is var other && other != reader && other.FirstReadMs < leader.SentMs)
         {
             var isExcused = IsOrphan(reader) || IsOrphan(other) || followers.MayBeginAgain;
-            Invariant.Require("F1", isExcused, $"{reader} reads {records[0]}, although {other} reads too");
-            world.Story.Count("fetches excused: a second reader without a hand-over");
+            Rules.Require("F1", isExcused, $"{reader} reads {records[0]}, although {other} reads too");
+            Excuse.SecondReaderWithoutHandOver.Use();
+        }
+        else
+        {
+            Rules.Count("F1");
         }
 
         foreach (var record in records)
         {
             if (_readers.TryGetValue(record, out var first))
             {
-                Invariant.Require("F2", MayRepeat(record, first) || IsOrphan(reader), $"{reader} repeats {record} after {first}");
-                world.Story.Count("records excused: repeated by the group that follows");
+                Rules.Require("F2", MayRepeat(record, first) || IsOrphan(reader), $"{reader} repeats {record} after {first}");
+                Excuse.RepeatedByFollowers.Use();
             }
 
             _readers[record] = reader;
@@ -56,7 +60,8 @@ internal sealed class Readings(World world, Followers followers)
 
         // A home that has lost a disk may use the offsets and the leader epoch of its lost records again.
         var lost = _readers.Keys.Where(one => followers.MayBeginAgain && !logs[WriteOf(one)].Contains(one)).ToList();
-        _excused.UnionWith(unread.Where(one => lost.Exists(other => other.Partition == one.Partition && other.Offset >= one.Offset)));
+        _excused.UnionWith([.. unread.Except(_excused).Where(one =>
+            Excuse.SkippedByFollowers.If(lost.Exists(other => other.Partition == one.Partition && other.Offset >= one.Offset)))]);
         return unread.Except(_excused).FirstOrDefault();
     }
 

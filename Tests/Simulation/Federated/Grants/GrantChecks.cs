@@ -4,6 +4,7 @@ using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Grants;
 
@@ -56,7 +57,7 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
         var clients = world.RegionsOf(tenant.Orders).ConvertAll(Connect);
         await Task.WhenAll(clients.Select(client =>
             World.EventuallyAsync("N6", async () => await CanReadAsync(client) ? null : $"the reader cannot read in {client.Region}")));
-        Invariant.Require("N6", await tenant.RevokeAsync(world.Plan.Home) == 0, "the sharing cannot be ended");
+        Rules.Require("N6", await tenant.RevokeAsync(world.Plan.Home) == 0, "the sharing cannot be ended");
         await RequireRevokedAsync(clients);
     }
 
@@ -70,8 +71,8 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
         // For commits that pass through Apache Kafka, the regions' clocks decide.
         var offset = await tenant.AskAsync(region, "read offsets", client => client.CommittedAsync(GroupMember.Group, group.Topic));
         var isEarlierAllowed = world.Plan.Has(Feature.ApacheKafka) && world.Plan.Has(Feature.SkewedClocks);
-        return offset == group.LastCommit || (isEarlierAllowed && offset >= 0 && offset < group.LastCommit) ? null
-            : $"the reader's group has the offset {offset} for {group.Topic} in {region}, not {group.LastCommit}";
+        return offset == group.LastCommit || Excuse.EarlierCommitByClock.If(isEarlierAllowed && offset >= 0 && offset < group.LastCommit)
+            ? null : $"the reader's group has the offset {offset} for {group.Topic} in {region}, not {group.LastCommit}";
     });
 
     private async Task RequireReadOnlyAsync(TopicPlan topic, string region)
@@ -79,7 +80,7 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
         var write = ProducerSession.RequestFor(new(id: 0, topic, partition: 0, key: 0, null), topic.Name, new RecordBatchBuilder());
         var answer = await tenant.AskAsync(region, "produce", client => client.CallAsync(write, 9, static (ProduceResponse _) => 0));
         var error = (ErrorCode)answer.Responses[0].PartitionResponses[0].ErrorCode;
-        Invariant.Require("S3", error == ErrorCode.TopicAuthorizationFailed, $"a write to {topic} in {region} gets {error}");
+        Rules.Require("S3", error == ErrorCode.TopicAuthorizationFailed, $"a write to {topic} in {region} gets {error}");
     }
 
     private async Task RequireRevokedAsync(List<KafkaClient> clients)
@@ -87,7 +88,7 @@ internal sealed class GrantChecks(World world, ReadingTenant tenant)
         await Task.Delay(RevocationMs);
         foreach (var client in clients)
         {
-            Invariant.Require("S4", !await CanReadAsync(client), $"the reader still reads {tenant.Orders} in {client.Region}");
+            Rules.Require("S4", !await CanReadAsync(client), $"the reader still reads {tenant.Orders} in {client.Region}");
             client.Dispose();
         }
 

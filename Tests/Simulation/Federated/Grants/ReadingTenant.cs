@@ -4,6 +4,7 @@ using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Operating;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Grants;
 
@@ -50,7 +51,8 @@ internal sealed class ReadingTenant
 
     public async Task SetUpAsync()
     {
-        var cluster = _world.Plan.SharedRegion is not { } region || _world.Random.Chance(0.75) ? _world.Plan.Clusters[^1].Name : region;
+        var isOnLast = _world.RandomOf("cluster of the reader").Chance(0.75);
+        var cluster = _world.Plan.SharedRegion is not { } region || isOnLast ? _world.Plan.Clusters[^1].Name : region;
         await _fed.CreateTenantAsync(Name, cluster);
         _world.ReaderAccess = await _fed.CreateCredentialAsync(Principal, Name);
         await AttachAllAsync();
@@ -95,5 +97,7 @@ internal sealed class ReadingTenant
 
     /// <summary>Either side ends the sharing.</summary>
     public Task<int> RevokeAsync(string region) => _fed.RunAsync(
-        _world.Random.Chance(0.7) ? $"topic revoke orders --tenant demo --from {Name}" : $"topic detach {Orders} --tenant {Name}", region);
+        _world.RandomOf("revocations").Chance(0.7)
+            ? $"topic revoke orders --tenant demo --from {Name}" : $"topic detach {Orders} --tenant {Name}",
+        region);
 }

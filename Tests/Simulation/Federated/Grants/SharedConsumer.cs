@@ -1,5 +1,6 @@
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Grants;
@@ -16,6 +17,8 @@ internal sealed class SharedConsumer(World world, TopicPlan topic) : Application
     public List<int> Delivered { get; } = [];
 
     public long LastCommit { get; private set; }
+
+    protected override string Subject => topic.Name;
 
     protected override string ChooseRegion(string? present) => World.HomeOf(topic);
 
@@ -62,7 +65,7 @@ internal sealed class SharedConsumer(World world, TopicPlan topic) : Application
         catch (RequestFailedException e) when (e.Error == ErrorCode.OffsetOutOfRange)
         {
             // Most applications would continue at the end.
-            Invariant.Require("S1", !World.IsCalm, $"without a fault, the offset {offset} of {topic} is out of range in {client.Region}");
+            Rules.Require("S1", !World.IsCalm, $"without a fault, the offset {offset} of {topic} is out of range in {client.Region}");
             return new([], await client.OffsetOfAsync(topic.Name, partition: 0, Reads.Earliest), Epoch: -1, HighWatermark: -1);
         }
     }

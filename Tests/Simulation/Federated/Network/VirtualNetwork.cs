@@ -6,7 +6,7 @@ using Tests.Simulation.Federated.Runtime;
 namespace Tests.Simulation.Federated.Network;
 
 /// <summary>The ports of all machines, and the paths between them. The third byte of an address is its region; 0 is near all.</summary>
-internal sealed class VirtualNetwork(Prng random, int distanceMs)
+internal sealed class VirtualNetwork(ulong seed, int distanceMs)
 {
     private const int BytesPerMs = 10_000;
 
@@ -25,8 +25,8 @@ internal sealed class VirtualNetwork(Prng random, int distanceMs)
     /// <summary>How much longer than usual a packet takes to an address.</summary>
     public Func<IPEndPoint, byte[], int>? ExtraMs { get; set; }
 
-    /// <summary>A hash of when each packet was sent, and where. Equal runs have the same one.</summary>
-    public int Fingerprint { get; private set; }
+    /// <summary>For each second, a hash of when each packet was sent, and where. Equal runs have the same ones.</summary>
+    public List<int> Fingerprints { get; } = [];
 
     /// <summary>Opens a port for the running process. Returns it, and the action that closes it.</summary>
     public (IPEndPoint Bound, Action Close) Listen(IPEndPoint bind, Action<TcpEnd> accept)
@@ -56,13 +56,20 @@ internal sealed class VirtualNetwork(Prng random, int distanceMs)
     public bool IsCut(IPEndPoint client, IPEndPoint server) =>
         !client.Address.Equals(server.Address) && Cuts.Exists(cut => cut(client, server));
 
-    /// <summary>Draws how long a packet travels.</summary>
+    /// <summary>How long a packet travels. That depends on its path and its time, so one more packet delays no other.</summary>
     public int DelayMs(IPEndPoint from, IPEndPoint to, int bytes)
     {
-        Fingerprint = HashCode.Combine(Fingerprint, Scheduler.Current.NowMs, from.Port, to.Port);
-        var (source, target) = (from.Address.GetAddressBytes()[2], to.Address.GetAddressBytes()[2]);
-        var isFar = source != target && source != 0 && target != 0;
-        return 1 + random.Next(3) + (isFar ? distanceMs + (bytes / BytesPerMs) : 0);
+        var nowMs = Scheduler.Current.NowMs;
+        while (Fingerprints.Count <= nowMs / 1000)
+        {
+            Fingerprints.Add(0);
+        }
+
+        Fingerprints[^1] = HashCode.Combine(Fingerprints[^1], nowMs, from.Port, to.Port);
+        var (source, target) = (from.Address.GetAddressBytes(), to.Address.GetAddressBytes());
+        var isFar = source[2] != target[2] && source[2] != 0 && target[2] != 0;
+        var jitterMs = new Prng(seed ^ (ulong)((nowMs << 16) + (source[3] << 8) + target[3])).Next(3);
+        return 1 + jitterMs + (isFar ? distanceMs + (bytes / BytesPerMs) : 0);
     }
 
     /// <summary>A port that no connection has had yet. Those of earlier connections are lower.</summary>

@@ -2,6 +2,7 @@ using Federation.Core.Homes;
 using Federation.Core.WriteGuards;
 using Protocol.Contracts.Control;
 using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Operating;
@@ -46,7 +47,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return false;
         }
 
-        world.Story.Count("advice for mirror-differs");
+        Excuse.CompactedMirrorCopiedAgain.Use();
         world.History.CopiedAgain.Add(region);
         applications.Followers?.RestartIfNeeded();
         return await removals.DeleteAtBrokerAsync(world.ClusterIn(region).Name, [topic.ClusterName]);

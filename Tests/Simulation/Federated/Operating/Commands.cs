@@ -1,9 +1,11 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Kernel.Machines;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Following;
 using Tests.Simulation.Federated.Grants;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Operating;
 
@@ -36,64 +38,69 @@ internal enum Command
     Drill,
 }
 
-/// <summary>An operator who gives random commands during a round. The product may refuse each of them.</summary>
+/// <summary>An operator who gives the commands of a round. The product may refuse each of them.</summary>
 internal sealed class Commands(World world, Round round, Fed fed, Applications applications, Removals removals)
 {
+    /// <summary>Longer than a fault waits for its step, and than it lasts.</summary>
+    private const int MaxWaitForStepMs = 30_000;
+
     private readonly TopicPlan _orders = world.Plan["orders"];
 
-    public async Task RunSomeAsync()
+    /// <summary>The stream of the running command.</summary>
+    private Prng _random = null!;
+
+    public async Task RunAsync(IEnumerable<PlannedCommand> commands, ProtocolSteps steps)
     {
-        for (var left = 2 + world.Random.Next(2); left > 0; left--)
+        foreach (var planned in commands)
         {
-            await Task.Delay(world.Random.Next(6_000));
-            var allowed = Enum.GetValues<Command>().Where(one => world.Focus.Allows(one));
-            if (allowed.SelectMany(one => Enumerable.Repeat(one, WeightOf(one))).ToList() is not [_, ..] weighted)
+            await steps.AwaitAsync(planned, MaxWaitForStepMs);
+            (var command, _random) = (planned.Kind, new(planned.Seed));
+            if (!IsPossible(command))
             {
+                world.Story.Tell($"{command} is impossible");
+                world.Story.Count($"impossible {command}");
                 continue;
             }
 
-            var command = world.Random.Pick(weighted);
-            var region = world.Random.Pick(world.Plan.Regions.Except(round.Troubled).DefaultIfEmpty(world.Plan.Home));
+            var region = _random.Pick(world.Plan.Regions.Except(round.Troubled).DefaultIfEmpty(world.Plan.Home));
             world.History.HasCopiedLogs |= command is Command.RemoveMirror or Command.RemoveRegion;
             applications.Followers?.AreSent |= command is Command.Failover or >= Command.SwitchClients;
             if (await RunAsync(command, region) is 0 or Fed.NotYetEverywhere)
             {
                 round.Commands.Add(command);
             }
+
+            steps.Reach($"{command}");
         }
     }
 
     /// <summary>Under a low limit, the partitions of a mirror lag by different times.</summary>
     public async Task LimitLinksAsync(string rate)
     {
-        var regions = round.HasSlowLinks ? world.Plan.Regions : [];
+        var regions = world.Plan.Has(Feature.SlowLinks) ? world.Plan.Regions : [];
         await Task.WhenAll(regions.SelectMany(from => regions.Except([from])
             .Select(to => fed.UntilDoneAsync($"mirror limit {rate} --from {from} --to {to}"))));
     }
 
-    private int WeightOf(Command command) => command switch
+    private bool IsPossible(Command command) => command switch
     {
-        Command.MoveTopic or Command.ChangeSetting => 2,
-        Command.MoveBundle => world.Plan.Has(Feature.Bundle) ? 3 : 0,
-        Command.AlterBundle => world.Plan.Has(Feature.Bundle) ? 2 : 0,
-        Command.CleanUpTenant => OldCopies().Any() ? 30 : 0,
-        Command.Failover => TroubledHomes().Any() ? 25 : 0,
-        Command.MoveTenant => FreeClusters().Any() ? 6 : 0,
+        Command.MoveBundle or Command.AlterBundle => world.Plan.Has(Feature.Bundle),
+        Command.CleanUpTenant => OldCopies().Any(),
+        Command.Failover => TroubledHomes().Any(),
+        Command.MoveTenant => FreeClusters().Any(),
 
         // A topic whose only disk is lost has to be deleted, which would end the run.
-        Command.RemoveMirror => world.RegionsOf(_orders).Count > 2 ? 2 : 0,
-        Command.RemoveRegion => world.RegionsOf(_orders).Count > 2 && round.RemovedRegion is null ? 3 : 0,
-        Command.ChangeFailover => world.Plan.Regions.Count > 2 ? 2 : 0,
-        Command.DeleteRecords or Command.DeleteTopic => world.Plan.Has(Feature.Deletions) ? 3 : 0,
-        Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
-        Command.MoveReader => applications.Reading?.FreeClusters.Any() == true ? 6 : 0,
-        Command.Revoke => applications.Reading?.Reads(_orders) == true ? 5 : 0,
-        Command.GrantAgain => applications.Reading?.Reads(_orders) == false ? 40 : 0,
-        >= Command.SwitchClients when applications.Followers is null => 0,
-        Command.SwitchClients => 8,
-        Command.SwitchBack => applications.Followers!.Routing.Routes.WithoutReturns().Switches.IsEmpty ? 0 : 10,
-        Command.DrainClients or Command.Drill => 4,
-        _ => 1,
+        Command.RemoveMirror => world.RegionsOf(_orders).Count > 2,
+        Command.RemoveRegion => world.RegionsOf(_orders).Count > 2 && round.RemovedRegion is null,
+        Command.ChangeFailover => world.Plan.Regions.Count > 2,
+        Command.DeleteRecords or Command.DeleteTopic => world.Plan.Has(Feature.Deletions),
+        Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count,
+        Command.MoveReader => applications.Reading?.FreeClusters.Any() == true,
+        Command.Revoke => applications.Reading?.Reads(_orders) == true,
+        Command.GrantAgain => applications.Reading?.Reads(_orders) == false,
+        >= Command.SwitchClients when applications.Followers is null => false,
+        Command.SwitchBack => !applications.Followers!.Routing.Routes.WithoutReturns().Switches.IsEmpty,
+        _ => true,
     };
 
     private IEnumerable<string> TroubledHomes() =>
@@ -108,9 +115,9 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
     private bool IsSpareInBundle() => world.Ledger.BundleOf(world.Ledger.Topics[$"demo.{Plan.SpareTopic}"]) is not null;
 
-    private string MirrorOf(TopicPlan topic) => world.Random.Pick(world.RegionsOf(topic).Skip(1).DefaultIfEmpty(topic.FirstHome));
+    private string MirrorOf(TopicPlan topic) => _random.Pick(world.RegionsOf(topic).Skip(1).DefaultIfEmpty(topic.FirstHome));
 
-    private string Sometimes(string option) => world.Random.Chance(0.4) ? option : "";
+    private string Sometimes(string option) => _random.Chance(0.4) ? option : "";
 
     private Task<int> RunAsync(Command command, string region) => command switch
     {
@@ -119,8 +126,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.CancelMove => CancelAsync(region),
         Command.ChangeSetting => ChangeSettingAsync(region),
         Command.MoveTenant => MoveTenantAsync(FreeClusters().First(), region),
-        Command.RemoveRegion => removals.RemoveRegionAsync(round, region),
-        Command.DeleteRecords => removals.DeleteRecordsAsync(round),
+        Command.RemoveRegion => removals.RemoveRegionAsync(round, region, _random),
+        Command.DeleteRecords => removals.DeleteRecordsAsync(round, _random),
         Command.DeleteTopic => removals.ReplaceTopicAsync(region),
         Command.Revoke => applications.Reading!.RevokeAsync(region),
         Command.GrantAgain => applications.Reading!.AttachAsync(applications.Reading.Orders, region),
@@ -138,7 +145,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveReader =>
             $"tenant move {ReadingTenant.Name} --to-cluster {applications.Reading!.FreeClusters.First().Name} --replace --no-wait",
         Command.DrainRegion => $"region drain {world.HomeOf(_orders)} --no-clients {Sometimes("--accept-wait")}",
-        Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss "
+        Command.Failover => $"failover --region {_random.Pick(TroubledHomes())} --accept-loss "
             + (applications.Followers is not null && Sometimes("--clients") is [_, ..] clients ? clients : "--no-clients"),
         Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
         Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
@@ -149,7 +156,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
     private Task<int> SendFollowersAsync(Followers followers, Command command, string region)
     {
-        var to = world.Random.Pick(world.Plan.Regions.Except([followers.Region]));
+        var to = _random.Pick(world.Plan.Regions.Except([followers.Region]));
         var change = $"clients switch --tenant demo {Sometimes($"--principal {Followers.Principal}")} {Sometimes("--skip-unreachable")}";
         var arguments = command switch
         {
@@ -167,15 +174,15 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
     /// <summary>Most moves back to Apache Kafka continue the old copy, and some of these are cancelled.</summary>
     private async Task<int> MoveTenantAsync(ClusterPlan to, string region)
     {
-        var continues = to.IsKafka && OldCopies().Contains(to.Name) && world.Random.Chance(0.8);
+        var continues = to.IsKafka && OldCopies().Contains(to.Name) && _random.Chance(0.8);
         var options = $"{(continues ? "--replace-outdated" : "--replace")} --no-wait {Sometimes("--keep-old")}";
         var code = await fed.RunAsync($"tenant move demo --to-cluster {to.Name} {options}", region);
         if (continues && code == 0)
         {
             world.Story.Count("moves back that continue the old copy");
-            if (world.Random.Chance(0.3))
+            if (_random.Chance(0.3))
             {
-                await Task.Delay(world.Random.Next(3_000));
+                await Task.Delay(_random.Next(3_000));
                 await fed.RunAsync("tenant move demo --cancel --no-wait", region);
             }
         }
@@ -201,7 +208,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
     private async Task<int> CancelAsync(string region)
     {
         var move = fed.RunAsync($"topic move orders --to {MirrorOf(_orders)} --accept-wait", region);
-        await Task.Delay(world.Random.Next(1_000));
+        await Task.Delay(_random.Next(1_000));
         return (await Task.WhenAll(fed.RunAsync("topic move orders --cancel", region), move))[0];
     }
 }

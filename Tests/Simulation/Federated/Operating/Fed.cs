@@ -1,6 +1,7 @@
 using Federation.Cli;
 using Protocol.Contracts.Control;
 using Protocol.Transport;
+using Tests.Simulation.Federated.Checks;
 
 namespace Tests.Simulation.Federated.Operating;
 
@@ -17,7 +18,7 @@ internal sealed class Fed(World world)
         string[] words = [.. arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), "--url", $"{UrlOf(region)}"];
         Assert.Empty(CommandTree.ErrorsIn(words));
         var command = CommandTree.RunAsync(words, new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
-        Invariant.Require("N6", await Task.WhenAny(command, Task.Delay(World.MaxWaitMs)) == command, $"`fed {arguments}` does not end");
+        Rules.Require("N6", await Task.WhenAny(command, Task.Delay(World.MaxWaitMs)) == command, $"`fed {arguments}` does not end");
         var code = await command;
         world.Story.Tell($"    exit code {code}");
         return code;

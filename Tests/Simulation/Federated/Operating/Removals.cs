@@ -1,9 +1,11 @@
 using Federation.Core.Bundles;
 using Federation.Core.Health;
+using Kernel.Machines;
 using Protocol.Contracts.Control;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Operating;
 
@@ -24,10 +26,10 @@ internal sealed class Removals(World world, Fed fed)
 
     /// <summary>Gives the region's topics other homes first. It removes a region with a fault as lost.</summary>
     /// <param name="asked">The region whose address the operator uses.</param>
-    public async Task<int> RemoveRegionAsync(Round round, string asked)
+    public async Task<int> RemoveRegionAsync(Round round, string asked, Prng random)
     {
         var others = world.Plan.Regions.Except([asked]).ToList();
-        var region = round.RemovedRegion = world.Random.Pick(others.Intersect(round.Troubled).DefaultIfEmpty(world.Random.Pick(others)));
+        var region = round.RemovedRegion = random.Pick(others.Intersect(round.Troubled).DefaultIfEmpty(random.Pick(others)));
         var isLost = round.Troubled.Contains(region);
         var leave = isLost ? $"failover --region {region} --accept-loss" : $"region drain {region} --accept-wait";
         await fed.RunAsync($"{leave} --no-clients", asked);
@@ -63,14 +65,14 @@ internal sealed class Removals(World world, Fed fed)
     }
 
     /// <summary>As retention does, mostly up to the end of a log.</summary>
-    public async Task<int> DeleteRecordsAsync(Round round)
+    public async Task<int> DeleteRecordsAsync(Round round, Prng random)
     {
         using var client = new KafkaClient(world, world.HomeOf(Topic));
-        var partition = world.Random.Next(TopicPlan.Partitions);
+        var partition = random.Next(TopicPlan.Partitions);
         try
         {
             var end = await client.OffsetOfAsync(Topic.Name, partition, Reads.Latest);
-            var offset = world.Random.Chance(0.7) ? end : world.Random.Next((int)end + 1);
+            var offset = random.Chance(0.7) ? end : random.Next((int)end + 1);
             var deleted = world.History.Writes.FindAll(one => one.Topic == Topic && one.Partition == partition && one.Offset < offset);
             world.Story.Tell($"the operator deletes the records of {Topic}-{partition} before {offset} in {client.Region}");
             round.DeletedBefore[partition] = Math.Max(round.DeletedBefore[partition], offset);

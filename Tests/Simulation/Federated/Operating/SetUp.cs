@@ -1,6 +1,7 @@
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Operating;
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Tests.Simulation.Federated.Following;
 using Tests.Simulation.Federated.Network;
+using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Runtime;
 
@@ -17,6 +18,7 @@ internal sealed class HookAttribute(string type, string method, string assembly 
     [
         typeof(ClockHooks), typeof(ThreadHooks), typeof(RandomHooks), typeof(DiskHooks), typeof(NetworkHooks), typeof(SocketHooks),
         typeof(BusyTopics), typeof(LargeLogs), typeof(KafkaStandIn), typeof(StayingClients), typeof(BugHooks), typeof(RevertedFixes),
+        typeof(ProtocolSteps),
     ];
 
     public HookAttribute(Type type, string method)
@@ -28,7 +30,7 @@ internal sealed class HookAttribute(string type, string method, string assembly 
     public static IReadOnlyList<(HookAttribute Target, MethodInfo Hook)> All => field ??=
     [
         .. Classes
-            .SelectMany(static hooks => hooks.GetMethods().Where(static hook => hook.IsStatic).OrderBy(static hook => hook.MetadataToken))
+            .SelectMany(static hooks => hooks.GetMethods().Where(IsHook).OrderBy(static hook => hook.MetadataToken))
             .Select(static hook => (hook.GetCustomAttribute<HookAttribute>()!, hook)),
     ];
 
@@ -46,4 +48,6 @@ internal sealed class HookAttribute(string type, string method, string assembly 
 
     /// <summary>It applies only in runs with this bug.</summary>
     public string? Bug { get; set; }
+
+    private static bool IsHook(MethodInfo method) => method.IsDefined(typeof(HookAttribute));
 }

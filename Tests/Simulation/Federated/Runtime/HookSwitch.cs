@@ -6,16 +6,23 @@ namespace Tests.Simulation.Federated.Runtime;
 /// <summary>Turns the hooks on and off for the calling thread. Works only in a process that runs on <see cref="PrivateRuntime"/>.</summary>
 internal static class HookSwitch
 {
-    private static readonly nint[] Addresses = new nint[HookAttribute.All.Count];
+    /// <summary>In the second half, the hook of a bug sets its entry when it is called.</summary>
+    private static readonly nint[] Addresses = new nint[2 * HookAttribute.All.Count];
 
     public static Action<bool> Set { get; } = Connect();
 
-    /// <summary>Chooses the hooks that plant a bug. Those of all other bugs get no address.</summary>
-    public static void Choose(string? bug)
+    /// <summary>The bugs of which no hook has been called since <see cref="Choose"/>.</summary>
+    public static IEnumerable<string> IdleBugs => HookAttribute.All.Index().Where(static one => one.Item.Target.Bug is not null)
+        .GroupBy(static one => one.Item.Target.Bug!, static one => Addresses[HookAttribute.All.Count + one.Index])
+        .Where(static calls => calls.All(static called => called == 0)).Select(static calls => calls.Key);
+
+    /// <summary>Chooses the hooks that plant these bugs. Those of all other bugs get no address.</summary>
+    public static void Choose(IReadOnlyList<string> bugs)
     {
         foreach (var (number, (target, hook)) in HookAttribute.All.Index())
         {
-            Addresses[number] = target.Bug is null || target.Bug == bug ? hook.MethodHandle.GetFunctionPointer() : 0;
+            Addresses[number] = target.Bug is null || bugs.Contains(target.Bug) ? hook.MethodHandle.GetFunctionPointer() : 0;
+            Addresses[HookAttribute.All.Count + number] = 0;
         }
     }
 
@@ -27,7 +34,7 @@ internal static class HookSwitch
         // It draws random numbers once, which only the first run would then lack.
         RuntimeHelpers.RunClassConstructor(typeof(Activity).TypeHandle);
         var table = typeof(object).Assembly.GetType(HookWeaver.Table, throwOnError: true)!;
-        Choose(bug: null);
+        Choose(bugs: []);
         table.GetField(HookWeaver.Addresses)!.SetValue(null, Addresses);
         return table.GetMethod(HookWeaver.Switch)!.CreateDelegate<Action<bool>>();
     }

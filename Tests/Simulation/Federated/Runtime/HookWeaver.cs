@@ -72,7 +72,17 @@ internal static class HookWeaver
             Instruction.Create(OpCodes.Ldelem_I),
         ];
 
-        code.AddRange(target.Bug is null ? [] : [.. LoadAddress(), Instruction.Create(OpCodes.Brfalse, method.Body.Instructions[0])]);
+        code.AddRange(target.Bug is null ? [] :
+        [
+            .. LoadAddress(),
+            Instruction.Create(OpCodes.Brfalse, method.Body.Instructions[0]),
+
+            // See HookSwitch.IdleBugs.
+            Instruction.Create(OpCodes.Ldsfld, new FieldReference(Addresses, new ArrayType(types.IntPtr), table)),
+            Instruction.Create(OpCodes.Ldc_I4, HookAttribute.All.Count + number),
+            .. LoadAddress(),
+            Instruction.Create(OpCodes.Stelem_I),
+        ]);
         foreach (var parameter in method.HasThis ? method.Parameters.Prepend(method.Body.ThisParameter) : method.Parameters)
         {
             site.Parameters.Add(new(parameter.ParameterType));

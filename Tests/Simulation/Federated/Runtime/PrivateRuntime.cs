@@ -9,10 +9,10 @@ internal static class PrivateRuntime
     private static readonly string Program = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
     private static readonly string Root = $"{Program}-simulator";
     private static readonly string[] Frameworks = [FolderOf(typeof(object)), FolderOf(typeof(WebApplication))];
+    private static readonly Lazy<string> Copied = new(Update);
 
     /// <summary>How to start this program on the copy, so that <see cref="StartupHook"/> runs instead of the tests.</summary>
-    /// <param name="plantsBugs">Without the hooks of bugs, more assemblies keep their precompiled code.</param>
-    public static ProcessStartInfo StartInfo(bool plantsBugs) => new(Path.Combine(Root, "dotnet"), [Update(plantsBugs)])
+    public static ProcessStartInfo StartInfo() => new(Path.Combine(Root, "dotnet"), [Copied.Value])
     {
         Environment =
         {
@@ -36,11 +36,10 @@ internal static class PrivateRuntime
     private static string FolderOf(Type type) => Path.GetDirectoryName(type.Assembly.Location)!;
 
     /// <summary>Returns the path of the program's copy.</summary>
-    private static string Update(bool plantsBugs)
+    private static string Update()
     {
-        var program = Path.Combine(Root, plantsBugs ? "program-with-bugs" : "program");
-        var woven = HookAttribute.All.Where(one => plantsBugs || (one.Target.Bug is null && one.Hook.DeclaringType != typeof(BugHooks)))
-            .Select(static one => $"{one.Target.Assembly}.dll")
+        var program = Path.Combine(Root, "program");
+        var woven = HookAttribute.All.Select(static one => $"{one.Target.Assembly}.dll")
             .Concat(HookWeaver.Connections.Select(static type => type.Module.Name)).ToHashSet();
         var installed = Path.GetFullPath(Path.Combine(Frameworks[0], "..", "..", ".."));
         var runtime = Frameworks.SelectMany(Directory.GetFiles)

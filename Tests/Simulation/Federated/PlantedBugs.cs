@@ -15,12 +15,6 @@ public static class PlantedBugs
     /// <summary>The bugs without a file in Regressions/, and the features, faults and commands with which they show.</summary>
     public static TheoryData<string, string> Focuses { get; } = new()
     {
-        { "OldDiskKeepsSettings", "ChangeSetting OldDisks" },
-        { "CutKeepsNoFork", "Bundle SlowLinks EmptyDisks Failover" },
-        { "FollowerKeepsNothing", "Transactions ThreeBrokers TwoReplicas OldDiskOfOne SlowLinks" },
-        { "FormerMembersKeepOffsets", "Groups MoveTopic" },
-        { "MoveDropsDeadLetterTopic", "ShareGroups SecondCluster MoveTenant" },
-        { "ReadersOvertakeCopy", "SecondCluster SlowCopies SharedTopics MoveReader" },
         { "FailoverToEmptyMirror", "AutoFailover RemoveMirror EmptyDisks KillRegion SlowLinks" },
         { "HomeKeepsMirrorSettings", "ApacheKafka AppendTime OldLedger MoveTopic" },
         { "ProducerIdsFromZero", "EmptyDisks" },

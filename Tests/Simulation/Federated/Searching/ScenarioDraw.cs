@@ -106,8 +106,15 @@ internal sealed class ScenarioDraw
 
     private PlannedRound DrawRound(HashSet<Feature> features)
     {
-        var kinds = DrawKinds<Command>().SelectMany(static kind => ForerunnerOf(kind) is { } first ? [first, kind] : new[] { kind });
+        var kinds = DrawKinds<Command>().SelectMany(static kind => ForerunnerOf(kind) is { } other ? [other, kind] : new[] { kind });
         var (commandKinds, faultKinds) = (kinds.Distinct().ToList(), DrawKinds<Fault>());
+
+        // A second move comes back while the first one has still left something behind.
+        if (commandKinds is [not Command.Failover and var first, ..] and { Count: < MaxPerRound } && _random.Chance(0.4))
+        {
+            commandKinds.Add(first);
+        }
+
         var failsOver = commandKinds.Contains(Command.Failover);
         if (faultKinds.Count == 0 && failsOver)
         {

@@ -94,7 +94,7 @@ internal sealed class FailbackCommand(ControlClient client, MoveBody move, Parse
         foreach (var fork in (moves.Forks ?? []).Where(fork => fork.Region == move.To && fork.State == "kept"))
         {
             Say($"{fork.Tenant}.{fork.Topic} lacks {fork.Records} records, which wait in the fork {fork.Fork}. "
-                + "Decide with `fed moves reconcile` or `fed moves discard`.");
+                + "`fed status` says how to settle it.");
         }
     }
 

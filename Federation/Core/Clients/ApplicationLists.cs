@@ -86,7 +86,9 @@ internal static class ApplicationLists
             ShareGroups = Names(static part => part.ShareGroups),
             Members =
             [
-                .. present.OrderByDescending(static part => part.LastMs).SelectMany(static part => part.Members)
+                .. present.OrderByDescending(static part => part.LastMs)
+                    .SelectMany(static part => part.Members.Select(one => one with { IsGone = one.IsGone || part.Connections == 0 }))
+                    .OrderBy(static member => member.IsGone)
                     .DistinctBy(static member => (member.Group, member.MemberId)),
             ],
             TransactionalIds = Names(static part => part.TransactionalIds),

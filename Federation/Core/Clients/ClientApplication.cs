@@ -61,7 +61,11 @@ public sealed record ClientApplication(string Tenant, string Principal, string C
 public sealed record PasswordUse(string Credential, long Generation);
 
 /// <summary>The address from which a gateway has the connection of a group's member.</summary>
-public sealed record MemberHost(string Group, string MemberId, string Host);
+public sealed record MemberHost(string Group, string MemberId, string Host)
+{
+    /// <summary>That connection is closed. The application may still have others.</summary>
+    public bool IsGone { get; init; }
+}
 
 /// <summary>A time in which requests of a client have succeeded without a noticeable pause.</summary>
 public sealed record BusyPeriod(long FromMs, long ToMs);

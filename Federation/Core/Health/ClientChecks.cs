@@ -65,7 +65,7 @@ internal static class ClientChecks
         from one in clients
         let client = one.Client
         where client.Connections > 0 && ClientRouting.Of(image, client.Tenant).Routes.Serves(client.Principal, one.Region)
-        from name in client.Members.Select(static member => member.Group).Distinct()
+        from name in client.Members.Where(static member => !member.IsGone).Select(static member => member.Group).Distinct()
         where image.BundleOfId(client.Tenant, name) is null
         group one by (client.Tenant, Name: name) into same
         let shared = same.SelectMany(static part => part.Client.ReadTopics.Select(topic => (Topic: topic, part.Region)))

@@ -15,6 +15,7 @@ namespace Tests.Unit.Partitions;
 public class PowerCutTests
 {
     private const int Lives = 4;
+    private const int MaxRecords = 3;
 
     [Fact]
     public void No_acknowledged_record_is_lost_by_power_cuts() =>
@@ -66,11 +67,13 @@ public class PowerCutTests
         for (var appends = random.Next(40); appends > 0; appends--)
         {
             var batch = PartitionWorld.Batch(
-                random.Next(1, 4), valueBytes: random.Next(100), timestampMs: random.Next(100_000), producerId: 77, sequence: sequence, seed: appends);
+                random.Next(1, MaxRecords + 1), valueBytes: random.Next(100), timestampMs: random.Next(100_000),
+                producerId: 77, sequence: sequence, seed: appends);
             var append = world.AppendAsync(batch);
 
-            // The log forgets a producer with its last record, and then wants its next batch twice.
-            if (history.HasDeletedAllBefore(sequence) && append is { IsCompleted: true, Result.Error: ErrorCode.NotLeaderOrFollower })
+            // A log that opens behind the start of a producer's last batch does not know it, and wants its next batch twice.
+            if (history.HasDeleted(sequence - MaxRecords)
+                && append is { IsCompleted: true, Result.Error: ErrorCode.NotLeaderOrFollower })
             {
                 append = world.AppendAsync(batch);
             }
@@ -103,7 +106,7 @@ public class PowerCutTests
 
         public ToldLife Life { get; }
 
-        public bool HasDeletedAllBefore(long offset) => _wantedStart >= offset;
+        public bool HasDeleted(long offset) => _wantedStart > Math.Max(0, offset);
 
         public void Delete(Partition partition, long before)
         {

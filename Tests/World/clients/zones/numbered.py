@@ -7,7 +7,8 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 PARTITIONS = 6
-settings = dict(line.split("=", 1) for line in pathlib.Path(sys.argv[1]).read_text().splitlines() if line)
+lines = pathlib.Path(sys.argv[1]).read_text().splitlines()
+settings = dict(line.split("=", 1) for line in lines if line and not line.startswith("#"))
 offsets, acked, read = ([0] * PARTITIONS for _ in range(3))
 counts, sent = collections.Counter(), 0
 

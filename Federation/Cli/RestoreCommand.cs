@@ -10,7 +10,10 @@ internal static class RestoreCommand
 {
     public static Command Build()
     {
-        var topics = new Argument<string[]>("topics") { Description = "Names or ids of topics (default: all federated ones that the cluster lacks)", Arity = ArgumentArity.ZeroOrMore };
+        var topics = new Argument<string[]>("topics")
+        {
+            Description = "Names or ids of topics (default: all federated ones that the cluster lacks)", Arity = ArgumentArity.ZeroOrMore,
+        };
         var tenant = new Option<string?>("--tenant") { Description = "Only this tenant's topics (default: all tenants; for names: demo)" };
         var list = new Option<bool>("--list") { Description = "Only list the topics in the bucket, also those that the cluster has" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be restored, and what is missing" };
@@ -20,7 +23,8 @@ internal static class RestoreCommand
             Description = "Also restore topics with transactions, although the bucket may have only a part of the last ones",
         };
         const string Description = "Rebuilds the topics that the region at --url has lost from its bucket, at their original offsets, and says what is missing";
-        return new Command("restore", Description) { topics, tenant, ClusterCommands.Cluster, list, dryRun, takeOver, split }.Does(async (client, parsed, format, cancel) =>
+        var command = new Command("restore", Description) { topics, tenant, ClusterCommands.Cluster, list, dryRun, takeOver, split };
+        return command.Does(async (client, parsed, format, cancel) =>
         {
             var isList = parsed.GetValue(list);
             var body = new RestoreBody

@@ -62,7 +62,8 @@ public sealed class ApplyTests(TwoRegions world) : IDisposable
     public async Task A_deleted_tenant_leaves_nothing_behind()
     {
         var federation = world.Federation;
-        using var made = JsonDocument.Parse(await federation.FedAsync("tenant", "create", "gone", "--plan", "small", "--topic", "orders", "--no-standby", "-o", "json"));
+        using var made = JsonDocument.Parse(
+            await federation.FedAsync("tenant", "create", "gone", "--plan", "small", "--topic", "orders", "--no-standby", "-o", "json"));
         var client = Client(JsonDocument.Parse(made.RootElement.GetProperty("credential").GetRawText()), "eu");
         using (var producer = new ProducerBuilder<Null, string>(client).Build())
         {

@@ -164,7 +164,8 @@ public sealed class LoseARegionTests(ITestOutputHelper output) : IAsyncDisposabl
     private async Task UntilAsync(Func<OrderApplication, bool> condition, string otherwise)
     {
         await Wait.UntilAsync(
-            () => Task.FromResult(_applications.TrueForAll(condition.Invoke) || _applications.Exists(static one => one.Failure is not null)),
+            () => Task.FromResult(_applications.TrueForAll(condition.Invoke)
+                || _applications.Exists(static one => one.Failure is not null)),
             FollowingApplications.Limit,
             () => string.Join('\n', _applications.Where(one => !condition(one))
                 .Select(one => $"{one.Name} has written {one.Acknowledged} orders and billed {one.Done}: {otherwise}")));
@@ -191,5 +192,6 @@ public sealed class LoseARegionTests(ITestOutputHelper output) : IAsyncDisposabl
         _federation.OperateAsync($"until fed apply -f acme.yaml {options}; do [ $? = 8 ] || exit 1; done");
 
     private async Task FedAsync(string command) =>
-        output.WriteLine($"{TimeProvider.System.GetUtcNow():HH:mm:ss} fed {command}\n{await _federation.OperateAsync($"fed {command} 2>&1")}");
+        output.WriteLine(
+            $"{TimeProvider.System.GetUtcNow():HH:mm:ss} fed {command}\n{await _federation.OperateAsync($"fed {command} 2>&1")}");
 }

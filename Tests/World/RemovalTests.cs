@@ -108,7 +108,9 @@ public sealed class RemovalTests
     /// <summary>Returns a tenant that has a topic of its own in ap.</summary>
     private static async Task<TestTenant> RemoveTenantRegionAsync(TestFederation regions)
     {
-        var made = JsonSerializer.Deserialize<OnboardingResource>(await regions.FedAsync("eu", "tenant", "create", "acme", "--topic", "bills", "--no-standby", "-o", "json"), JsonSerializerOptions.Web)!;
+        var made = JsonSerializer.Deserialize<OnboardingResource>(
+            await regions.FedAsync("eu", "tenant", "create", "acme", "--topic", "bills", "--no-standby", "-o", "json"),
+            JsonSerializerOptions.Web)!;
         var tenant = new TestTenant(regions, made.Credential!);
         using (var admin = new AdminClientBuilder(tenant.Client("ap")).Build())
         {

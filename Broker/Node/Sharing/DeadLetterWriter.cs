@@ -31,8 +31,8 @@ internal sealed record ParkResult(IReadOnlyList<RecordRun> Parked, int Bytes = 0
 internal sealed record SentLetters(IReadOnlyList<RecordRun> Runs, long FirstSentMs);
 
 /// <summary>
-/// Writes the dead letters of share groups (KIP-1191), with acks=all, to the partition with the number of the source's, modulo the count. A new leader of the source
-/// repeats those that the group has not stored as done. One for each broker. Thread-safe.
+/// Writes the dead letters of share groups (KIP-1191), with acks=all, to the partition with the number of the source's, modulo the
+/// count. A new leader of the source repeats those that the group has not stored as done. One for each broker. Thread-safe.
 /// </summary>
 internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore metadata, PartitionTable partitions) : IAsyncDisposable
 {
@@ -84,10 +84,8 @@ internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore meta
             if (error != ErrorCode.None)
             {
                 var remedy = error == ErrorCode.MessageTooLarge ? $"Raise its max.message.bytes to at least {batch.Length}." : message;
-                return new([], Problem: $"{name} refuses the dead letter of offset {runs[0].First} in partition {source.Index} with {error}. {remedy}".TrimEnd())
-                {
-                    Sent = sent,
-                };
+                var refusal = $"{name} refuses the dead letter of offset {runs[0].First} in partition {source.Index} with {error}.";
+                return new([], Problem: $"{refusal} {remedy}".TrimEnd()) { Sent = sent };
             }
 
             Interlocked.Add(ref _written, letters.Count);

@@ -56,7 +56,7 @@ internal static class ClientConfigCommand
         });
     }
 
-    /// <summary>What a standby means for someone who wants to use the credential in that region.</summary>
+    /// <summary>Explains that the standby region sends this credential's clients to their usual region.</summary>
     internal static string Explain(IssuedCredential credential, StandbyRegions rule) =>
         $"{rule.To} is the standby of {credential.Username}, and sends its clients to {rule.From} until a failover. An application "
         + $"of {rule.To} needs its own credential: `fed credential create NAME --tenant {credential.Tenant} --region {rule.To}`";

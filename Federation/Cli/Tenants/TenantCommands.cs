@@ -104,7 +104,7 @@ internal static class TenantCommands
         });
     }
 
-    /// <summary>Prints one configuration, ready to paste or to redirect into a file. Comments have the addresses of the other regions.</summary>
+    /// <summary>Prints one configuration, ready to paste or to redirect into a file. Comments have other regions' addresses.</summary>
     private static async Task PrintAsync(string kind, IssuedCredential credential, OnboardedRegistryResource[] registries, CancellationToken cancel)
     {
         var (here, bootstrap) = credential.Bootstrap.OrderBy(one => one.Key != credential.Standby?.From).First();

@@ -28,7 +28,8 @@ public static class ClientConfigs
 
         var settings = With(kind, Connection(kind, c, string.Join(',', addresses), caFile), [.. clientId, .. StandbySettings.Of(kind)])
             + Lines([.. ProducerSettings.Of(kind), .. StandbySettings.OfProducer(kind)]);
-        return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + settings + RegistrySettings.Of(kind, c, regions, caFile);
+        return Comment(kind, $"region {regions[0]} with the standby {regions[1]}") + settings
+            + RegistrySettings.Of(kind, c, regions, caFile);
     }
 
     /// <summary>Whether a configuration names the file with the CA certificate.</summary>

@@ -25,7 +25,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     /// <summary>Whether a string that a person could have typed was taken as the bytes of a decimal.</summary>
     private bool _hasDoubtfulBytes;
 
-    /// <summary>The error for the first string that a person could have typed, and that was taken as bytes without a known notation.</summary>
+    /// <summary>The error for the first string that looks typed, and was taken as bytes without a known notation.</summary>
     private ConversionException? _ambiguity;
 
     /// <summary>Appends a whole key or value.</summary>

@@ -8,8 +8,9 @@ using WireType = Google.Protobuf.WireFormat.WireType;
 namespace SchemaRegistry.Serdes.ProtobufRecords;
 
 /// <summary>
-/// Reads one Protobuf message, and writes it as JSON. As in Confluent's tools, a field that cannot be unset is shown also with its default value. Extensions, and fields
-/// that the schema does not have, are shown as their bytes. Throws <see cref="InvalidProtocolBufferException"/> too.
+/// Reads one Protobuf message, and writes it as JSON. As in Confluent's tools, a field that cannot be unset is shown also with its default
+/// value. Extensions, and fields that the schema does not have, are shown as their bytes. Throws <see
+/// cref="InvalidProtocolBufferException"/> too.
 /// </summary>
 internal sealed class ProtobufReader(ProtobufTypes types, JsonOutput output, Conversion at)
 {

@@ -66,7 +66,9 @@ public class ProtobufConversionTests
     public void Later_values_replace_or_extend_earlier_ones_as_in_generated_code()
     {
         // text, then flag of the same oneof; day twice.
-        Assert.Equal("""{"flag":true,"day":{"year":1,"month":2,"day":0}}""", All.JsonFor(Convert.FromHexString("0000000007005A014160018A010208018A01021002")));
+        Assert.Equal(
+            """{"flag":true,"day":{"year":1,"month":2,"day":0}}""",
+            All.JsonFor(Convert.FromHexString("0000000007005A014160018A010208018A01021002")));
         Assert.Equal("""{"names":{},"packed":[1,2],"single":[3,4]}""", All.JsonFor(Convert.FromHexString("00000000070202100110021A020304")));
     }
 

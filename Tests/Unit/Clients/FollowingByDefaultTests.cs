@@ -100,7 +100,8 @@ public sealed class FollowingByDefaultTests(RunningRegions regions) : IClassFixt
     }
 
     private async Task<string[]> RulesAsync(string tenant) =>
-        [.. (await regions.RowsAsync($"clients rules --tenant {tenant}")).Select(static row => row.Replace(" all ", " ", StringComparison.Ordinal))];
+        [.. (await regions.RowsAsync($"clients rules --tenant {tenant}"))
+            .Select(static row => row.Replace(" all ", " ", StringComparison.Ordinal))];
 
     private async Task<IssuedCredential> IssueAsync(string line) => CredentialFile.Parse(await FedAsync($"{line} -o json"));
 

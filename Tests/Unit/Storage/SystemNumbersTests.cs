@@ -55,7 +55,8 @@ public class SystemNumbersTests
     /// <summary>The C functions that we call. Both musl 1.2.5 and glibc export them. Since 1.2.4, musl has no names that end with 64.</summary>
     private static readonly HashSet<string> InBothLibraries =
     [
-        "accept4", "clock_gettime", "close", "connect", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fcntl", "fdatasync", "flock", "fsync", "getrlimit", "getsockname", "getsockopt", "open",
+        "accept4", "clock_gettime", "close", "connect", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fcntl",
+        "fdatasync", "flock", "fsync", "getrlimit", "getsockname", "getsockopt", "open",
         "readv", "recv", "send", "sendfile", "sendmsg", "setsockopt", "signal", "socket", "sync", "syncfs", "write",
         "execv", "preadv2", "setenv", "syscall",
     ];

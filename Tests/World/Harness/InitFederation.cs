@@ -35,16 +35,18 @@ internal sealed class InitFederation : IAsyncDisposable
     }
 
     /// <summary>kill -9.</summary>
-    public Task KillAsync(string machine) => _running.Remove(machine, out var process) ? process.DisposeAsync().AsTask() : Task.CompletedTask;
+    public Task KillAsync(string machine) =>
+        _running.Remove(machine, out var process) ? process.DisposeAsync().AsTask() : Task.CompletedTask;
 
     /// <summary>Runs a script with `fed` as the operator, and returns its output. Fails on a non-zero exit.</summary>
     public Task<string> OperateAsync(string script) => ShellAsync($". machines/operator.env; {script}");
 
-    /// <summary>Reads from a machine's control API as the operator. For a test that asks often, because `fed` takes long to start.</summary>
+    /// <summary>Reads from a machine's control API as the operator. For tests that ask often: `fed` takes long to start.</summary>
     public async Task<string> GetAsync(string machine, string path)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, UrlOf(machine, HttpPort) + path);
-        request.Headers.Authorization = new("Bearer", (await File.ReadAllTextAsync(Path.Combine(Folder, "machines", "operator.token"))).Trim());
+        request.Headers.Authorization =
+            new("Bearer", (await File.ReadAllTextAsync(Path.Combine(Folder, "machines", "operator.token"))).Trim());
         using var answer = await Http.SendAsync(request);
         return await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
     }

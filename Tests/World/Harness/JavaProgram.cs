@@ -14,7 +14,8 @@ internal static class JavaProgram
     /// <param name="jars">Patterns for the libraries that it needs; none for the client alone.</param>
     public static async Task<string[]> CompileAsync(string source, string folder, params string[] jars)
     {
-        var files = jars.DefaultIfEmpty("kafka-clients-*.jar").SelectMany(static jar => Directory.GetFiles(Path.GetDirectoryName(Libraries)!, jar));
+        var files = jars.DefaultIfEmpty("kafka-clients-*.jar")
+            .SelectMany(static jar => Directory.GetFiles(Path.GetDirectoryName(Libraries)!, jar));
         var client = string.Join(Path.PathSeparator, files);
         await RunAsync(Java("-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", client, "-d", folder, source));
         return Java("-cp", $"{Libraries}{Path.PathSeparator}{folder}", Path.GetFileNameWithoutExtension(source));

@@ -105,7 +105,8 @@ internal sealed partial class DotnetOrders : IAsyncDisposable
     private void Consume(string topic)
     {
         using var registry = new CachedSchemaRegistryClient(_registry);
-        var config = new ConsumerConfig(new Dictionary<string, string>(_kafka)) { GroupId = topic, AutoOffsetReset = AutoOffsetReset.Earliest };
+        var config = new ConsumerConfig(new Dictionary<string, string>(_kafka))
+            { GroupId = topic, AutoOffsetReset = AutoOffsetReset.Earliest };
         using var consumer = new ConsumerBuilder<Ignore, GenericRecord>(config).SetLogHandler((_, log) => Print("log", log.Message))
             .SetValueDeserializer(new AvroDeserializer<GenericRecord>(registry).AsSyncOverAsync()).Build();
         consumer.Subscribe(topic);

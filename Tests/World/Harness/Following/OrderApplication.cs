@@ -30,7 +30,8 @@ internal sealed class OrderApplication(string name, string folder, Func<string?,
     public string? Failure => _instances.SelectMany(static one => Lines(one, "failed")).FirstOrDefault()?[2];
 
     /// <summary>The orders that were billed more than once.</summary>
-    public List<int> Repeated => [.. Numbers("read").CountBy(static n => n).Where(static one => one.Value > 1).Select(static one => one.Key)];
+    public List<int> Repeated =>
+        [.. Numbers("read").CountBy(static n => n).Where(static one => one.Value > 1).Select(static one => one.Key)];
 
     /// <summary>Lets it write so many orders in all. The limit is a file's length, which changes at once.</summary>
     public void WriteUpTo(int count)
@@ -54,7 +55,8 @@ internal sealed class OrderApplication(string name, string folder, Func<string?,
     /// <summary>The longest time since a moment in which no order was `acked`, or none `read`.</summary>
     public double PauseSeconds(string kind, long sinceMs)
     {
-        var times = _instances.SelectMany(one => Lines(one, kind)).Select(static words => long.Parse(words[1], CultureInfo.InvariantCulture))
+        var times = _instances.SelectMany(one => Lines(one, kind))
+            .Select(static words => long.Parse(words[1], CultureInfo.InvariantCulture))
             .Where(ms => ms > sinceMs).Order().Prepend(sinceMs).ToList();
         return times.Zip(times.Skip(1), static (before, after) => after - before).Append(0).Max() / 1000.0;
     }

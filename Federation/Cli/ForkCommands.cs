@@ -24,7 +24,7 @@ internal static class ForkCommands
             {
                 var call = MoveCalls.ReconcileFork(parsed.GetValue(fork)!, parsed.GetValue(tenant), parsed.GetValue(transactions));
                 var (result, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
-                Print(result, format);
+                Print(result, parsed, format);
                 return code;
             });
     }
@@ -46,7 +46,7 @@ internal static class ForkCommands
 
             var call = MoveCalls.DiscardFork(name, parsed.GetValue(tenant), parsed.GetValue(NoWayBack.Option));
             var (result, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
-            Print(result, format);
+            Print(result, parsed, format);
             return code;
         });
     }
@@ -55,9 +55,17 @@ internal static class ForkCommands
 
     private static Option<string?> Tenant() => new("--tenant") { Description = "The tenant that owns the topic (default: the one that has the fork)" };
 
-    private static void Print(ForkResource f, string format)
+    private static void Print(ForkResource f, ParseResult parsed, string format)
     {
-        Output.Print(f, MoveJson.Default.ForkResource, format, Columns, [[f.Tenant, f.Fork, f.Region, f.State, $"{f.Records}", $"{f.Appended}", $"{f.Present}"]]);
+        var (appended, present) = f.WasReconciled ? (0, f.Appended + f.Present) : (f.Appended, f.Present);
+        string[] row = [f.Tenant, f.Fork, f.Region, f.State, $"{f.Records}", $"{appended}", $"{present}"];
+        Output.Print(f, MoveJson.Default.ForkResource, format, Columns, [row], parsed.InvocationConfiguration.Output);
+        if (f.WasReconciled)
+        {
+            parsed.InvocationConfiguration.Error.WriteLine(
+                $"Nothing was appended now. An earlier command has reconciled this fork, and has appended {f.Appended} of its records.");
+        }
+
         if (f.State is "reconciling" or "discarding")
         {
             Output.Say(f.State == "discarding" ? $"{f.Region} deletes the topic when it runs"

@@ -24,7 +24,8 @@ internal static class PlanCommand
                 var call = MoveCalls.Plan(
                     parsed.GetValue(region), parsed.GetValue(to), parsed.GetValue(cluster), tenant: parsed.GetValue(tenant));
                 var (plan, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
-                Output.Print(plan, MoveJson.Default.FailoverPlan, format, Columns, plan.Topics.Select(Row));
+                var output = parsed.InvocationConfiguration.Output;
+                Output.Print(plan, MoveJson.Default.FailoverPlan, format, Columns, plan.Topics.Select(Row), output);
                 Output.SayIfEmpty(parsed, plan.Topics, $"No topic has its home in {parsed.GetValue(cluster) ?? plan.Region}: a failover would change nothing.");
                 Explain(plan);
                 return code;
@@ -33,12 +34,13 @@ internal static class PlanCommand
 
     private static string[] Row(PlannedFailover t) =>
     [
-        t.Tenant, t.Topic, t.To ?? "none: no writes", MissingOf(t), t.LagMs < 0 ? "-" : $"{t.LagMs} ms",
+        t.Tenant, t.Topic, t.To ?? "none: no writes", MissingOf(t), t.LagMs < 0 || t.MayLackMore ? "-" : $"{t.LagMs} ms",
     ];
 
     private static string MissingOf(PlannedFailover topic) => topic switch
     {
-        { Records: >= 0 } => $"{topic.Records}",
+        { MayLackMore: true, Records: > 0 } => $"{topic.Records} or more",
+        { MayLackMore: false, Records: >= 0 } => $"{topic.Records}",
         { To: null } => "-",
         _ => "unknown",
     };

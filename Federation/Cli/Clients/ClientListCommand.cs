@@ -9,7 +9,9 @@ internal static class ClientListCommand
 {
     private const int MaxObstacles = 3;
 
-    private static readonly string[] Columns = ["TENANT", "PRINCIPAL", "CLIENT", "LIBRARY", "VERSION", "REGION", "TO", "SWITCH", "LOSS"];
+    private static readonly string[] Columns =
+        ["TENANT", "PRINCIPAL", "CLIENT", "LIBRARY", "VERSION", "REGION", "TO", "FOLLOWS SWITCH", "FOLLOWS FAILOVER"];
+
     private static readonly Option<string?> Tenant = new("--tenant") { Description = "Only this tenant's applications" };
 
     private static readonly Option<string?> Region = new("--region")

@@ -130,6 +130,11 @@ internal static class HomeChanges
                 var answer = await visit.Api.SendAsync(
                     isDiscarded ? MoveCalls.DiscardFork(fork, tenant) : MoveCalls.ReconcileFork(fork, tenant, withTransactions));
                 var settled = answer.Value;
+                if (settled.WasReconciled)
+                {
+                    return Outcome.Of(answer, "The fork was reconciled before, so nothing was appended");
+                }
+
                 return Outcome.Of(answer, $"The fork is {settled.State}") with
                 {
                     Table = [["State", "Records", "Appended", "Present already"], [settled.State, Show.Count(settled.Records), Show.Count(settled.Appended), Show.Count(settled.Present)]],

@@ -28,6 +28,7 @@ internal static class FederationStatus
             .. ClientChecks.OfUnreachable(image, unreachable),
             .. regions.SelectMany(region => RemovalChecks.Of(region.Addresses.Region, image, region.Report.SilentSinceMs is null ? region.Report.Findings : null)
                 .Select(finding => finding.In(region.Addresses.Region))),
+            .. FailbackChecks.Of(image),
             .. Core.Drills.RunningDrills.FindingsOf(image),
             .. image.Tenants.Tenants.Values.SelectMany(account => DataRegionChecks.Of(image, account)),
             .. TopicChecks.Of(image, nowMs),

@@ -113,8 +113,11 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         return (null, new(
             lost.Name,
             [
-                .. topics.Select(one =>
-                        Describe(one.Topic, one.To, one.Replicas, mirrors.Gateways.Of(one.Topic).Ends) with { Refusal = one.Refusal })
+                .. topics.Select(one => Describe(one.Topic, one.To, one.Replicas, mirrors.Gateways.Of(one.Topic).Ends) with
+                    {
+                        Refusal = one.Refusal,
+                        MayLackMore = one.Replicas.Any(replica => report is not { SilentSinceMs: null } || !HearsHome(replica)),
+                    })
                     .Select(one => one with { Records = counts[(one.Tenant, one.Topic)].FirstOrDefault() ?? one.Records }),
                 .. atRisk,
             ],
@@ -149,6 +152,8 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
             }
         }
     }
+
+    private static bool HearsHome(PartitionMirrorStatus replica) => replica.State is MirrorState.Following or MirrorState.CatchingUp;
 
     private async Task<GroupList> GroupsAsync(Audience audience, bool acceptsRecent, CancellationToken cancel)
     {

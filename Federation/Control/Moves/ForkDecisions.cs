@@ -27,7 +27,7 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
     public async Task<(FederationError Error, string? Message, ForkResource? Fork)> SettleAsync(
         string tenant, string fork, bool discard, string by, CancellationToken cancel)
     {
-        if (Find(ledger.Image, tenant, fork) is not { Topic.Name: var name })
+        if (Find(ledger.Image, tenant, fork) is not { Topic.Name: var name, Fork: var before })
         {
             return (FederationError.NotFound, $"tenant {tenant} has no fork {fork}; `fed moves` shows the forks", null);
         }
@@ -51,13 +51,14 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
             // The answer shows how far it has come.
         }
 
+        var wasReconciled = !discard && before.State == ForkState.Reconciled;
         return Find(ledger.Image, tenant, fork) is not { } now ? (FederationError.NotFound, $"topic {name} was deleted", null)
             : !discard && now.Fork is { State: not ForkState.Reconciling, Missing: { Count: > 0 } missing }
                 ? (FederationError.Conflict, $"{now.Fork.Reconciled.Sum(static range => range.Appended)} records of {fork} are appended, but {now.Fork.Region} has lost "
                     + $"{missing.Sum(static range => range.To - range.From)}; `fed moves` shows which", null)
             : now.Fork.State == ForkState.Kept
                 ? (FederationError.Conflict, $"{now.Fork.Region} has further records of {fork}. Check `fed moves`, and try again", null)
-            : (FederationError.None, null, Describe(now.Topic, now.Fork));
+            : (FederationError.None, null, Describe(now.Topic, now.Fork) with { WasReconciled = wasReconciled });
     }
 
     private static (FederatedTopic Topic, TopicFork Fork)? Find(FederationImage image, string tenant, string fork)

@@ -50,6 +50,7 @@ internal sealed class FollowForecast
     private readonly string? _afterLoss;
     private readonly bool _hasStandby;
     private readonly bool _hasHome;
+    private readonly bool _failsOverByItself;
 
     /// <param name="to">The target of a switch, and the new home after a loss. Null, or the region itself: the most likely one.</param>
     /// <param name="listenersOf">Returns null for a region whose listeners are not known.</param>
@@ -63,6 +64,7 @@ internal sealed class FollowForecast
         _to = to is null || to == region ? RegionWishes.TargetOf(image, tenant, principal, region) : to;
         _hasStandby = routes.SpareOf(principal, region) is not null;
         _hasHome = image.TopicsOf(new TenantId(tenant)).Any(topic => topic.Home.Name == region && !topic.Mirrors.IsEmpty);
+        _failsOverByItself = image.TopicsOf(new TenantId(tenant)).Any(topic => topic.Home.Name == region && topic.IsLeased);
         var after = _to is null ? routes : ClientRules.AfterLoss(routes, ClientRules.RegionsOf(image, tenant), region, _to);
         _afterLoss = after.Serves(principal, region) ? null : after.RegionOf(principal, region);
     }
@@ -83,7 +85,16 @@ internal sealed class FollowForecast
 
         var afterLoss = _afterLoss is null ? [] : ObstaclesIn(_afterLoss, client);
         var (loss, why) = afterLoss.Count > 0 ? (LossOutcome.No, null) : OutcomeOf(client);
-        string?[] remarks = [why, client.LacksIdempotence ? "it writes without idempotence, so a retry can store records twice" : null];
+
+        // A gateway cannot see a client's bootstrap servers.
+        var mayForgetStandby = loss is LossOutcome.Yes or LossOutcome.Manual && !_failsOverByItself && client.Software.ForgetsBrokers();
+        string?[] remarks =
+        [
+            why,
+            mayForgetStandby ? $"if the failover comes more than five minutes after the loss, it needs {_afterLoss} in bootstrap.servers, "
+                + "as `fed client-config` prints it" : null,
+            client.LacksIdempotence ? "it writes without idempotence, so a retry can store records twice" : null,
+        ];
         var isWanted = _hasStandby || ClientRouting.Of(_image, client.Tenant).Routes.FollowsHomes;
         var problem = _hasStandby && loss == LossOutcome.Cluster ? why : afterLoss.FirstOrDefault();
         return outlook with

@@ -29,19 +29,35 @@ public sealed record ClientSoftware(string Name, string Version)
     {
         get
         {
-            var numbers = Version.Split('.', '-');
-            if (numbers.Length < 2 || !int.TryParse(numbers[0], NumberStyles.None, CultureInfo.InvariantCulture, out var major)
-                || !int.TryParse(numbers[1], NumberStyles.None, CultureInfo.InvariantCulture, out var minor))
+            if (Release() is not { } release)
             {
                 return null;
             }
 
-            // KIP-1102 made this the default. librdkafka has it since 2.11, as do the libraries that are built on it, with the same version numbers.
-            return Name == "apache-kafka-java" ? (bool?)(major < 4)
-                : (Name == "librdkafka" || Name.StartsWith("confluent-kafka-", StringComparison.Ordinal)) && (major, minor).CompareTo((2, 11)) >= 0 ? (bool?)false
-                : null;
+            // KIP-1102 made this the default. librdkafka has it since 2.11, as do the libraries that are built on it.
+            if (Name == "apache-kafka-java")
+            {
+                return release.Major < 4;
+            }
+
+            var hasSameVersions = Name == "librdkafka" || Name.StartsWith("confluent-kafka-", StringComparison.Ordinal);
+            return hasSameVersions && release.CompareTo((2, 11)) >= 0 ? false : null;
         }
     }
+
+    /// <summary>Whether, by default, it keeps only its bootstrap servers after five minutes without metadata (KIP-1102).</summary>
+    internal bool ForgetsBrokers()
+    {
+        // A library with its own version numbers adds that of librdkafka.
+        const string marker = "rdkafka-";
+        var at = Version.LastIndexOf(marker, StringComparison.Ordinal);
+        var core = at < 0 ? this : this with { Version = Version[(at + marker.Length)..] };
+        return Name == "apache-kafka-java" ? Release()?.Major >= 4 : IsLibrdkafka() && core.Release()?.CompareTo((2, 16)) >= 0;
+    }
+
+    private (int Major, int Minor)? Release() => Version.Split('.', '-') is [var first, var second, ..]
+        && int.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out var major)
+        && int.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out var minor) ? (major, minor) : null;
 }
 
 /// <summary>Clients that are connected to a region's gateways.</summary>

@@ -216,6 +216,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind GroupSplit = new(
         "group-split", Severity.Warning, "Send all members to one region with `fed clients switch`, or stop those of the others.");
 
+    /// <summary>A drain, a failover or a switch has taken homes or clients from a region, and they have not returned.</summary>
+    public static readonly FindingKind AwaitsFailback = new(
+        "awaits-failback", Severity.Notice, "When the region is ready for them, run `fed failback`.");
+
     /// <summary>A tenant has mirrors, but its applications do not learn their region. Only the doctor finds it.</summary>
     public static readonly FindingKind NoStandby = new("no-standby", Severity.Notice, "Name a standby with `fed clients standby`.");
 

@@ -22,7 +22,8 @@ public static class ClientConfigs
         if (!addresses.Contains(bootstrap) || addresses.Contains(null))
         {
             var ownFirst = (c.Registries ?? []).Keys.OrderBy(region => c.Bootstrap.GetValueOrDefault(region) != bootstrap);
-            return With(kind, Connection(kind, c, bootstrap, caFile), clientId) + Lines(ProducerSettings.Of(kind))
+            var later = c.Bootstrap.Count > 1 ? StandbySettings.OfLaterStandby(kind) : [];
+            return With(kind, Connection(kind, c, bootstrap, caFile), [.. clientId, .. later]) + Lines(ProducerSettings.Of(kind))
                 + RegistrySettings.Of(kind, c with { Standby = null }, ownFirst, caFile);
         }
 

@@ -160,6 +160,12 @@ public sealed record FailoverPlan(
 /// <param name="AtRisk">The offsets of these records.</param>
 public sealed record PlannedFailover(string Tenant, string Topic, string? To, long Records, long LagMs, AtRiskResource[] AtRisk)
 {
+    /// <summary>
+    /// The mirror does not hear from the home, which may have acknowledged further records. So <see cref="Records"/> and
+    /// <see cref="LagMs"/> are only lower bounds.
+    /// </summary>
+    public bool MayLackMore { get; init; }
+
     /// <summary>Why a policy does not let the topic's mirror become its home; otherwise absent.</summary>
     public string? Refusal { get; init; }
 }
@@ -187,7 +193,12 @@ public sealed record PlannedClients(string Tenant, string Software, string Versi
 /// <param name="Partitions">How many partitions they are in.</param>
 /// <param name="PartitionsDone">How many of these partitions are reconciled.</param>
 public sealed record ForkResource(
-    string Tenant, string Topic, string Fork, string Region, string State, long Records, long Appended, long Present, int Partitions, int PartitionsDone);
+    string Tenant, string Topic, string Fork, string Region, string State, long Records, long Appended, long Present, int Partitions, int PartitionsDone)
+{
+    /// <summary>In the answer to a request to reconcile: nothing was appended, and the counts are those of an earlier request.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WasReconciled { get; init; }
+}
 
 /// <summary>Answer of `GET /v1/differences`: the guarantees that new mirrors or a move would lack on Apache Kafka, one sentence each.</summary>
 public sealed record DifferenceList(string[] Differences);

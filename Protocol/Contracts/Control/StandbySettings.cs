@@ -51,6 +51,14 @@ internal static class StandbySettings
         ],
     };
 
+    /// <summary>
+    /// The lines for a client without a standby, which may learn one from its metadata later. Java would forget that one five minutes after
+    /// the loss of its region. It still returns to its bootstrap servers when it can connect to no broker. librdkafka gets no such line,
+    /// because versions before 2.11 refuse the setting.
+    /// </summary>
+    public static string[] OfLaterStandby(string kind) =>
+        kind == "java" ? [$"metadata.recovery.rebootstrap.trigger.ms={int.MaxValue}"] : [];
+
     /// <summary>The lines that follow <see cref="ProducerSettings"/>.</summary>
     public static string[] OfProducer(string kind) =>
         kind == "kafka-python" ? ["producer_config.update(request_timeout_ms=5000, delivery_timeout_ms=300000)"] : [];

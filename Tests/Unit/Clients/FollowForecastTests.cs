@@ -31,6 +31,20 @@ public sealed class FollowForecastTests
         Assert.Equal((0, loss == "Yes" ? 0 : 1), (outlook.Obstacles.Count, outlook.Remarks.Count));
     }
 
+    [Theory]
+    [InlineData("apache-kafka-java", "3.9.1", false)]
+    [InlineData("apache-kafka-java", "4.0.0", true)]
+    [InlineData("librdkafka", "2.14.0", false)]
+    [InlineData("confluent-kafka-dotnet", "2.16.0", true)]
+    [InlineData("confluent-kafka-javascript", "1.11.0-librdkafka-2.16.0", true)]
+    [InlineData("sarama", "4.0.0", false)]
+    public void A_library_that_forgets_its_brokers_needs_both_addresses_for_a_late_failover(string library, string version, bool forgets)
+    {
+        var outlook = Forecast(Standby, Shop with { Software = new(library, version) });
+        Assert.Equal(LossOutcome.Yes, outlook.Loss);
+        Assert.Equal(forgets, outlook.Remarks.Any(static one => one.Contains("needs us in bootstrap.servers", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void A_loss_needs_a_rule_and_a_topic_that_fails_over()
     {

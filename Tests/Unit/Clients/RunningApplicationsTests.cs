@@ -27,8 +27,11 @@ public sealed class RunningApplicationsTests(BridgeWorld world)
         using var producer = new ProducerBuilder<Null, string>(settings).Build();
 
         await producer.ProduceAsync(mirrored, new() { Value = "a" });
-        Assert.Matches($"\n{tenant}\tshop\trdkafka\tconfluent-kafka-dotnet\t2[^\t]+\teu\tus\tyes\tyes\t\n$", (await ListAsync()).Output);
-        Assert.EndsWith("REASON\n", (await ListAsync("--region", "us")).Output, StringComparison.Ordinal);
+        Assert.Matches(
+            $"\n{tenant}\tshop\trdkafka\tconfluent-kafka-dotnet\t2[^\t]+\teu\tus\tyes\tyes\tif the failover comes more than [^;]+\n$",
+            (await ListAsync()).Output);
+        var empty = await ListAsync("--region", "us");
+        Assert.EndsWith("FOLLOWS SWITCH\tFOLLOWS FAILOVER\tREASON\n", empty.Output, StringComparison.Ordinal);
         Assert.Contains("'mars' is not a region", (await ListAsync("--to", "mars")).Errors, StringComparison.Ordinal);
         Assert.Equal((true, "yes", false), await ForecastsAsync());
 

@@ -65,6 +65,16 @@ public sealed class StandbyConfigTests
     }
 
     [Fact]
+    public void Java_keeps_a_standby_that_its_tenant_gets_later()
+    {
+        static bool Keeps(IssuedCredential credential) => ClientConfigs.Write("java", credential, "eu:1", "")
+            .Contains("\nmetadata.recovery.rebootstrap.trigger.ms=2147483647\n", StringComparison.Ordinal);
+        Assert.True(Keeps(Plain));
+        Assert.False(Keeps(Plain with { Standby = new("eu", "us") }));
+        Assert.False(Keeps(Plain with { Bootstrap = new() { ["eu"] = "eu:1" } }));
+    }
+
+    [Fact]
     public void The_option_replaces_the_standby_of_the_file()
     {
         static IssuedCredential With(string? standby) =>

@@ -42,6 +42,7 @@ public sealed class FailoverPlannerTests : IDisposable
         var (_, plan) = await planner.PlanAsync("eu", to: null, TestContext.Current.CancellationToken);
         Assert.Equal([("alone", null, -1L, -1L), ("orders", "us", 5L, 30L)], plan!.Topics.Select(topic => (topic.Topic, topic.To, topic.Records, topic.LagMs)));
         Assert.Equal([new AtRiskResource(0, 95, 100)], plan.Topics[1].AtRisk);
+        Assert.DoesNotContain(plan.Topics, static topic => topic.MayLackMore);
 
         var (problem, _) = await planner.PlanAsync("eur", to: null, TestContext.Current.CancellationToken);
         Assert.Equal("'eur' is not a region here; there are eu, us", problem);
@@ -62,7 +63,7 @@ public sealed class FailoverPlannerTests : IDisposable
         var planner = new FailoverPlanner(ledger, moves, new GroupAdmin(static () => [], static _ => null, Clock.System), static _ => null);
         var (_, plan) = await planner.PlanAsync("eu", to: null, TestContext.Current.CancellationToken);
         var topic = Assert.Single(plan!.Topics);
-        Assert.Equal(8, topic.Records);
+        Assert.Equal((8, true), (topic.Records, topic.MayLackMore));
         Assert.Equal([new AtRiskResource(0, 95, 100), new AtRiskResource(1, 50, 53)], topic.AtRisk);
         Assert.Equal(["the clients of eu, and which records it has acknowledged since its last message: it does not answer"], plan.Unknown);
     }

@@ -253,6 +253,8 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
         Assert.Equal(["reconciled 1 from eu"], _us.Done);
         Assert.Equal("reconciled", Assert.Single(_moves.List("demo")).Loss);
         Assert.Equal(reconciled, Assert.Single(forks.List("demo")));
+        var (_, _, repeated) = await forks.SettleAsync("demo", name, discard: false, "ana", TestContext.Current.CancellationToken);
+        Assert.Equal(reconciled with { WasReconciled = true }, repeated);
 
         var (_, _, discarded) = await forks.SettleAsync("demo", name, discard: true, "ana", TestContext.Current.CancellationToken);
         Assert.Equal("discarded", discarded!.State);

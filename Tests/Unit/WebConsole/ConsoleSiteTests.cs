@@ -139,6 +139,11 @@ public sealed class ConsoleSiteTests
         Assert.Contains(
             "Topics with a new home 0 and the schemas of 1 tenant Topics without one 1 would accept no writes Missing records whole topics in the others: 0 Records read again unknown",
             Regex.Replace(plan, @"(<[^>]*>|\s)+", " "), StringComparison.Ordinal);
+
+        _region.Answers["/v1/moves/plan"] =
+            static _ => new FailoverPlan("us", [new("acme", "orders", "eu", 0, 0, []) { MayLackMore = true }], [], [], []);
+        (_, plan) = await _region.SendAsync("/console/failover");
+        Assert.Matches("Missing records unknown .* orders acme eu unknown ", Regex.Replace(plan, @"(<[^>]*>|\s)+", " "));
     }
 
     [Theory]

@@ -12,8 +12,9 @@ namespace Federation.Control.Clients;
 /// <summary>Turns an operator's request into a <see cref="ClientRequest"/> for each tenant, and describes the results.</summary>
 internal sealed class SwitchRequest(ClientRuleBody body)
 {
-    // With the plan, these stay below the minute that `fed` waits.
-    private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(38);
+    // With the plan, the first stays below the minute that `fed` waits.
+    private static readonly TimeSpan TotalLimit = TimeSpan.FromSeconds(46);
+    private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(43);
     private static readonly TimeSpan ArrivalLimit = TimeSpan.FromSeconds(8);
 
     /// <summary>
@@ -105,7 +106,9 @@ internal sealed class SwitchRequest(ClientRuleBody body)
         };
         var request = new ClientRequest(machine, plan);
         yield return All.One(plan.Read());
-        yield return All.One(body.DryRun ? [] : request.Run(ChangeLimit).Concat(request.AwaitArrivals(ArrivalLimit)));
+        var end = machine.Now + TotalLimit;
+        yield return All.One(body.DryRun ? [] : request.Run(ChangeLimit));
+        yield return All.One(request.AwaitArrivals(end - machine.Now < ArrivalLimit ? end - machine.Now : ArrivalLimit));
         var refusal = plan.Refusal ?? request.Refusal;
         var state = (refusal, body.DryRun, request.Result) switch
         {

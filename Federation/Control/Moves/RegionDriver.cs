@@ -130,7 +130,10 @@ internal sealed class RegionDriver : IAsyncDisposable
         while (TryTake(out var next))
         {
             var image = _ledger?.Image ?? FederationImage.Empty;
-            var step = new RegionInput(image, _leadingEpoch?.Invoke(), next.Call, next.Result, next.Failure);
+            var step = new RegionInput(image, _leadingEpoch?.Invoke(), next.Call, next.Result, next.Failure)
+            {
+                HasSafeDefaults = _ledger?.HasSafeDefaults == true,
+            };
             _machine.Step(step, _clock.Now, _outbox);
             lock (_gate)
             {

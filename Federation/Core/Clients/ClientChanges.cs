@@ -52,12 +52,29 @@ internal sealed class ClientChanges
     {
         while (_machine.LeadingEpoch is not null && ClientRouting.Of(_machine.Image, tenant) is var routing && IsDue(routing))
         {
-            var step = All.One(routing.Change is null ? Settle(tenant, routing) : HandOver(tenant, routing)) with { MayFail = true };
-            yield return step;
+            var step = routing.Change switch
+            {
+                null => Settle(tenant, routing),
+                { IsAnnounced: true } => Announce(tenant, routing),
+                _ => HandOver(tenant, routing),
+            };
+            yield return All.One(step) with { MayFail = true };
             yield return new Pause(CheckEvery) { Until = image => ClientRouting.Of(image, tenant) != routing };
         }
 
         _running.Remove(tenant);
+    }
+
+    private IEnumerable<RegionCall> Announce(string tenant, ClientRouting routing)
+    {
+        bool IsOver(FederationImage image) => ClientRouting.Of(image, tenant) is var now
+            && (now.Number != routing.Number || now.Change is not { IsAnnounced: true });
+
+        yield return new Pause(HeartbeatPace.Announcement) { Until = IsOver };
+        if (!IsOver(_machine.Image))
+        {
+            yield return new Execute(new FederationCommand.BeginHandOver(tenant, routing.Number));
+        }
     }
 
     private IEnumerable<RegionCall> HandOver(string tenant, ClientRouting routing)

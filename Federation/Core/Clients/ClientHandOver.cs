@@ -47,13 +47,16 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     /// <summary>Fails with the reason if the clients have to stay.</summary>
     public IEnumerable<RegionCall> Run()
     {
-        if (!routing.Change!.Skipped.Contains(from.Name))
+        var readEpochs = Ask(() => new ReadTenantFacts(to, tenant), KeepEpochs);
+        if (routing.Change!.Skipped.Contains(from.Name))
         {
-            yield return All.One(AwaitGateways().Concat(AwaitPrincipals()));
-            yield return new All([AwaitMembers().Concat(AwaitOffsets()), AwaitRecords(), AwaitSharedRecords()]);
+            yield return readEpochs;
+            yield break;
         }
 
-        yield return Ask(() => new ReadTenantFacts(to, tenant), KeepEpochs);
+        // The new region's epochs have to cover what consumers have read, so they wait for the records, but not for the groups.
+        yield return All.One(AwaitGateways().Concat(AwaitPrincipals()));
+        yield return new All([AwaitMembers().Concat(AwaitOffsets()), [new All([AwaitRecords(), AwaitSharedRecords()]), readEpochs]]);
     }
 
     private void KeepEpochs(TenantFacts facts)

@@ -8,6 +8,7 @@ internal sealed class ClientPlace
         var routes = routing.Routes;
         (Routing, Region) = (routing, routes.RegionOf(principal, gateway));
         (IsAway, IsLeaving, IsGuest) = (Region != gateway, routing.IsLeaving(principal, gateway), routes.IsGuest(principal, Region));
+        WillLeave = routing.WillLeave(principal, gateway);
         Spare = routes.SpareOf(principal, Region);
         HasLeftSpare = Spare is not null && Spare == routes.StandbyOf(principal)!.Region;
     }
@@ -19,6 +20,9 @@ internal sealed class ClientPlace
 
     /// <summary>That is not the gateway's.</summary>
     public bool IsAway { get; }
+
+    /// <inheritdoc cref="ClientRouting.WillLeave"/>
+    public bool WillLeave { get; }
 
     /// <inheritdoc cref="ClientRouting.IsLeaving"/>
     public bool IsLeaving { get; }

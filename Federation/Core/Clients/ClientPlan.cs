@@ -101,9 +101,17 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
             Refusal = FederationReply.Refused(FederationError.Conflict, why);
         }
 
-        var skipped = ways.Select(static way => way.From).Distinct().Where(_failures.ContainsKey);
-        Command = Refusal is null ? new(tenant, routing.Number, new(next, CommitWaitMs, [.. skipped]) { Uses = Uses() }) : null;
+        var skipped = ways.Select(static way => way.From).Distinct().Where(_failures.ContainsKey).ToList();
+        var isUrgent = skipped.Count > 0 || CommitWaitMs < HeartbeatPace.Announcement.TotalMilliseconds;
+        var change = new ClientChange(next, CommitWaitMs, [.. skipped])
+        {
+            Uses = Uses(), IsAnnounced = machine.HasSafeDefaults && !isUrgent && Moving.Exists(HasLeavingMembers),
+        };
+        Command = Refusal is null ? new(tenant, routing.Number, change) : null;
     }
+
+    private bool HasLeavingMembers(MovingClient one) => one.Client.Groups.Any(group =>
+        machine.Image.BundleOfId(tenant, group) is null && _answers[one.From].Facts.Groups.ContainsKey(QualifiedName.Of(tenant, group)));
 
     /// <summary>The principals that have to stay, with the reasons. A group's members stay together.</summary>
     private Dictionary<string, string> Harmed()

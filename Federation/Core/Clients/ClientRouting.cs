@@ -14,6 +14,10 @@ public sealed record ClientChange(ClientRoutes Next, long CommitWaitMs, Immutabl
 
     /// <summary>When it began, an old region had yet to truncate a topic. The leaving clients may not notice when it does.</summary>
     public bool HidesTruncation { get; init; }
+
+    /// <summary>The clients are still served as usual, and gateways only prepare the heartbeats. See <see cref="HeartbeatPace"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsAnnounced { get; init; }
 }
 
 /// <summary>A group or a topic of clients that go from one region to another.</summary>
@@ -66,8 +70,11 @@ public sealed record ClientRouting(long Number, ClientRoutes Routes, ImmutableAr
     };
 
     /// <summary>Whether a region serves a principal now, but not after the change that runs.</summary>
-    internal bool IsLeaving(string? principal, string region) =>
+    internal bool WillLeave(string? principal, string region) =>
         Change is { } change && Routes.Serves(principal, region) && !change.Next.Serves(principal, region);
+
+    /// <summary>Whether such a principal gets no more records there, and has to leave its groups.</summary>
+    internal bool IsLeaving(string? principal, string region) => Change is { IsAnnounced: false } && WillLeave(principal, region);
 
     /// <summary>The pairs of regions between which clients move if other routes apply.</summary>
     internal List<(string From, string To)> WaysTo(ClientRoutes next, IEnumerable<string> regions) =>

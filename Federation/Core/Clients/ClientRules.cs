@@ -37,7 +37,8 @@ internal static class ClientRules
             return DefaultStandby.Decide(image, routing, standby);
         }
 
-        if (command.Number != routing.Number || (command is FederationCommand.EndClientChange) != (routing.Change is not null))
+        var needsChange = command is FederationCommand.BeginHandOver or FederationCommand.EndClientChange;
+        if (command.Number != routing.Number || needsChange != (routing.Change is not null))
         {
             return new([], Busy(command.Tenant));
         }
@@ -56,6 +57,7 @@ internal static class ClientRules
                 Failure = null,
                 Removed = null,
             },
+            FederationCommand.BeginHandOver => routing with { Change = routing.Change! with { IsAnnounced = false } },
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
             FederationCommand.EndClientChange end => Ended(image, routing, end, now),
             FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },

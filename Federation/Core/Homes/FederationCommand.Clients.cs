@@ -8,8 +8,11 @@ public abstract partial record FederationCommand
     /// <param name="Number">The <see cref="ClientRouting.Number"/> that the sender has seen.</param>
     public abstract record OfClients(string Tenant, long Number) : OfTenant(Tenant);
 
-    /// <summary>Begins a change of the routes. Gateways then ask the members of groups to leave.</summary>
+    /// <summary>Begins a change of the routes. Unless it is only announced, gateways then ask the members of groups to leave.</summary>
     public sealed record ChangeClients(string Tenant, long Number, ClientChange Change) : OfClients(Tenant, Number);
+
+    /// <summary>Ends the announcement of the running change, so that its clients leave.</summary>
+    public sealed record BeginHandOver(string Tenant, long Number) : OfClients(Tenant, Number);
 
     /// <summary>Gives a new tenant or principal its <see cref="DefaultStandby"/>. It has no clients to hand over yet.</summary>
     public sealed record SetDefaultStandby(string Tenant, string Region, string Standby) : OfClients(Tenant, Number: 0)

@@ -30,8 +30,8 @@ public abstract partial record FederationRecord
     /// <summary>The routes of a tenant's clients have changed, or are about to.</summary>
     public sealed record ClientsRouted(string Tenant, Clients.ClientRouting Routing) : OfTenant(Tenant)
     {
-        internal override bool NeedsSafeDefaults =>
-            Routing.Routes.Standbys.Concat(Routing.Change?.Next.Standbys ?? []).Any(static rule => rule.IsDefault);
+        internal override bool NeedsSafeDefaults => Routing.Change is { IsAnnounced: true }
+            || Routing.Routes.Standbys.Concat(Routing.Change?.Next.Standbys ?? []).Any(static rule => rule.IsDefault);
     }
 
     /// <summary>A tenant was created.</summary>

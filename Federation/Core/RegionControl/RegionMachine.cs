@@ -8,7 +8,12 @@ namespace Federation.Core.RegionControl;
 /// <param name="Image">The ledger now. Read it before the clock: otherwise a lease could seem older than it is.</param>
 /// <param name="LeadingEpoch">The epoch in which this node leads the control quorum; null if it does not.</param>
 /// <param name="Call">The call that has ended; null if none has.</param>
-public readonly record struct RegionInput(FederationImage Image, int? LeadingEpoch, RegionCall? Call = null, object? Result = null, RegionFailure? Failure = null);
+public readonly record struct RegionInput(
+    FederationImage Image, int? LeadingEpoch, RegionCall? Call = null, object? Result = null, RegionFailure? Failure = null)
+{
+    /// <summary>Whether the ledger accepts the records that <see cref="FederationRecord.NeedsSafeDefaults"/> marks.</summary>
+    public bool HasSafeDefaults { get; init; }
+}
 
 /// <summary>
 /// The state machine of region control. Its decisions are procedures: iterators that yield a <see cref="RegionCall"/>, and continue when it has ended. So a task with many
@@ -36,6 +41,9 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
 
     /// <inheritdoc cref="RegionInput.LeadingEpoch"/>
     public int? LeadingEpoch { get; private set; }
+
+    /// <inheritdoc cref="RegionInput.HasSafeDefaults"/>
+    public bool HasSafeDefaults { get; private set; }
 
     /// <summary>The time of the present step.</summary>
     public Instant Now { get; private set; }
@@ -75,6 +83,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
 
     public void Step(RegionInput input, Now now, Outbox<RegionCall> outbox)
     {
+        HasSafeDefaults = input.HasSafeDefaults;
         (Image, LeadingEpoch, Now, WallMs) = (input.Image, input.LeadingEpoch, now.Monotonic, now.WallMs);
         if (input.Call is { } call && _calling.Remove(call, out var caller))
         {

@@ -54,6 +54,7 @@ internal sealed class ConsumerGroupHeartbeatApi : CoordinatorApi<ConsumerGroupHe
     protected override void Change(GatewayRequest r, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response)
     {
         response.ErrorCode = ForMember(response.ErrorCode, request.MemberEpoch);
+        response.HeartbeatIntervalMs = Steering.PaceStep.IntervalMs(r, request.GroupId, response.HeartbeatIntervalMs);
         if (response.ErrorCode == 0)
         {
             r.Connection.Patterns.Confirm();

@@ -52,8 +52,11 @@ internal sealed class ShareGroupHeartbeatApi : CoordinatorApi<ShareGroupHeartbea
         assigned?.RemoveAll(topic => foreign.Contains(topic.TopicId));
     }
 
-    protected override void Change(GatewayRequest r, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response) =>
+    protected override void Change(GatewayRequest r, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response)
+    {
         response.ErrorCode = ConsumerGroupHeartbeatApi.ForMember(response.ErrorCode, request.MemberEpoch);
+        response.HeartbeatIntervalMs = Steering.PaceStep.IntervalMs(r, request.GroupId, response.HeartbeatIntervalMs);
+    }
 }
 
 /// <summary>ShareGroupDescribe.</summary>

@@ -20,7 +20,8 @@ internal interface IRequestStep
 internal static class RequestPipeline
 {
     public static IRequestStep First { get; } = new MemoryStep(new QuotaStep(new AwayStep(new LongMetadataStep(new LookUpStep(
-        new AclStep(new PolicyStep(new LeaveStep(new ApplicationStep(new RegistryStartStep(new MoveStep(new ApiStep())))))))))));
+        new AclStep(new PolicyStep(new PaceStep(new LeaveStep(
+            new ApplicationStep(new RegistryStartStep(new MoveStep(new ApiStep()))))))))))));
 
     private sealed class ApiStep : IRequestStep
     {

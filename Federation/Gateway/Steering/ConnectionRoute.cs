@@ -31,6 +31,12 @@ internal sealed class ConnectionRoute(
     /// <summary>The members that this connection has asked to leave.</summary>
     public LeavingMembers Members => LazyInitializer.EnsureInitialized(ref field, static () => new());
 
+    /// <summary>The heartbeats of this connection's classic members.</summary>
+    public HeartbeatPace Pace => LazyInitializer.EnsureInitialized(ref field, static () => new());
+
+    /// <summary>How long it is until the members of an announced switch leave; null without one.</summary>
+    public TimeSpan? UntilDeparture => Read().DepartsAt - Now;
+
     private Instant Now => services.Options.Clock.Monotonic;
 
     /// <summary>The counterpart that answers as a gateway of the serving region would; null if that region's address is unknown.</summary>
@@ -89,9 +95,25 @@ internal sealed class ConnectionRoute(
         }
 
         var leftAt = before is { Place: not { IsAway: true } } ? Now : before?.LeftAt;
-        return _known = new(directory, place, place is { IsAway: true } ? leftAt : null);
+        return _known = new(directory, place, place is { IsAway: true } ? leftAt : null, DepartureOf(place, before));
+    }
+
+    private Instant? DepartureOf(ClientPlace? place, Known? before)
+    {
+        if (place is not { WillLeave: true })
+        {
+            return null;
+        }
+
+        if (before?.Place?.Routing.Number == place.Routing.Number)
+        {
+            return before.DepartsAt;
+        }
+
+        return place.IsLeaving ? null : Now + HeartbeatPace.Departure;
     }
 
     /// <param name="LeftAt">When this region has stopped serving the connection; null if it still does, or never did.</param>
-    private sealed record Known(object Directory, ClientPlace? Place, Instant? LeftAt);
+    /// <param name="DepartsAt">When its members are to leave; null unless it has seen the announcement of the running change.</param>
+    private sealed record Known(object Directory, ClientPlace? Place, Instant? LeftAt, Instant? DepartsAt);
 }

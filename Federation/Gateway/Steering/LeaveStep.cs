@@ -14,7 +14,7 @@ internal sealed class LeaveStep(IRequestStep next) : IRequestStep
     // Every cluster that a region may use supports this version.
     private const short LeaveGroupVersion = 4;
 
-    // Unlike JoinGroup, fetches and heartbeats have short timeouts.
+    // Answers come in order, so the heartbeats and commits of some libraries wait behind a fetch.
     private static readonly TimeSpan ShortHold = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Whether the client of a request must get no records here. The new region would otherwise be behind its position.</summary>
@@ -68,8 +68,10 @@ internal sealed class LeaveStep(IRequestStep next) : IRequestStep
             return r.Write(answer);
         }
 
+        // A client backs off after each refusal, so the first one should come when the new region serves it.
         var hold = r.Message is JoinGroupRequest join
-            ? TimeSpan.FromMilliseconds(Math.Clamp(join.SessionTimeoutMs, 0, MoveStep.LongestHold.TotalMilliseconds)) : ShortHold;
+            ? TimeSpan.FromMilliseconds(Math.Clamp(join.SessionTimeoutMs, 0, MoveStep.LongestHold.TotalMilliseconds))
+            : HeartbeatPace.LongestHold;
         await WhileLeavingAsync(r, hold).ConfigureAwait(false);
         return r.Api.Refuse(r, ErrorCode.NotCoordinator, reason: null);
     }

@@ -193,7 +193,8 @@ public sealed record PlannedClients(string Tenant, string Software, string Versi
 /// <param name="Partitions">How many partitions they are in.</param>
 /// <param name="PartitionsDone">How many of these partitions are reconciled.</param>
 public sealed record ForkResource(
-    string Tenant, string Topic, string Fork, string Region, string State, long Records, long Appended, long Present, int Partitions, int PartitionsDone)
+    string Tenant, string Topic, string Fork, string Region, string State, long Records, long Appended, long Present, int Partitions,
+    int PartitionsDone)
 {
     /// <summary>In the answer to a request to reconcile: nothing was appended, and the counts are those of an earlier request.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

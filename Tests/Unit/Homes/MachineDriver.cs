@@ -17,6 +17,9 @@ internal sealed class MachineDriver(RegionId region)
     /// <summary>The time that each append takes.</summary>
     public TimeSpan AppendTime { get; set; }
 
+    /// <inheritdoc cref="RegionInput.HasSafeDefaults"/>
+    public bool HasSafeDefaults { get; set; }
+
     /// <summary>Lets time pass.</summary>
     /// <param name="answer">Returns a call's result, or a <see cref="RegionFailure"/>.</param>
     public void Run(OrdersLedger ledger, int seconds, Func<RegionCall, object?> answer)
@@ -29,7 +32,8 @@ internal sealed class MachineDriver(RegionId region)
             _now += call is RegionCall.AppendRecords ? AppendTime : TimeSpan.Zero;
             var result = call is null ? null : answer(call);
             var failure = result as RegionFailure;
-            Machine.Step(new(ledger.Image, 1, call, failure is null ? result : null, failure), new(_now, 0), outbox);
+            var input = new RegionInput(ledger.Image, 1, call, failure is null ? result : null, failure);
+            Machine.Step(input with { HasSafeDefaults = HasSafeDefaults }, new(_now, 0), outbox);
             outbox.Effects.ToList().ForEach(calls.Enqueue);
             Calls.AddRange(outbox.Effects);
             outbox.Clear();

@@ -96,6 +96,47 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
+    public void A_switch_with_members_is_announced_before_its_clients_stop_reading()
+    {
+        (_driver.HasSafeDefaults, _groups["demo.g"]) = (true, true);
+        var request = Ask(ToUs);
+        Assert.Equal((true, false), (Routing.WillLeave("shop", "eu"), Routing.IsLeaving("shop", "eu")));
+        Assert.Equal(ControlCodec.SafeDefaults, new ControlCodec().LevelOf(new FederationRecord.ClientsRouted("demo", Routing)));
+
+        // The announcement takes nothing from the time for commits.
+        Run(12);
+        Assert.True(Routing.IsLeaving("shop", "eu"));
+        _groups.Clear();
+        Run(1);
+        Assert.Equal(("us", null, null), (Serving, Routing.Removed, request.Refusal));
+    }
+
+    [Theory]
+    [InlineData("upgrade")]
+    [InlineData("no members")]
+    [InlineData("loss")]
+    public void Other_switches_begin_at_once(string because)
+    {
+        (_driver.HasSafeDefaults, _down) = (because != "upgrade", because == "loss" ? Eu : null);
+        _groups[because == "no members" ? "demo.other" : "demo.g"] = true;
+        Ask(ToUs, skipsUnreachable: true);
+        var begin = _driver.Calls.OfType<RegionCall.Execute>().Select(static call => call.Command).First();
+        Assert.False(Assert.IsType<FederationCommand.ChangeClients>(begin).Change.IsAnnounced);
+    }
+
+    [Fact]
+    public void A_failover_ends_an_announced_switch()
+    {
+        (_driver.HasSafeDefaults, _groups["demo.g"]) = (true, true);
+        var request = Ask(ToUs);
+        _ledger.FailOver(Ap, [0, 0]);
+        Run(10);
+        Assert.Contains("has failed over meanwhile", request.Refusal!.Message, StringComparison.Ordinal);
+        Assert.Equal(FederationError.Conflict, _ledger.Do(new FederationCommand.BeginHandOver("demo", Routing.Number)).Error);
+        Assert.Equal(("eu", null), (Serving, Routing.Change));
+    }
+
+    [Fact]
     public void The_groups_of_other_principals_keep_running()
     {
         _clients.Add(ClientRoutesTests.Client("billing", "eu", "other"));

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
+using Kernel;
 
 namespace Federation.Bridge.Sessions;
 
@@ -11,10 +12,6 @@ namespace Federation.Bridge.Sessions;
 /// </summary>
 internal sealed class ReadTickets
 {
-    private const int NonceBytes = 12;
-    private const int TagBytes = 16;
-    private const int HeadBytes = NonceBytes + TagBytes;
-
     private readonly byte[] _key = new byte[32];
 
     public ReadTickets(ReadOnlySpan<byte> secret) => HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, _key, salt: [], info: "read-ticket"u8);
@@ -24,38 +21,26 @@ internal sealed class ReadTickets
     {
         byte[] content = [.. new byte[sizeof(long)], .. Encoding.UTF8.GetBytes($"{caller.Tenant}\n{caller.Authorization}")];
         BinaryPrimitives.WriteInt64BigEndian(content, expiresMs);
-        var ticket = new byte[HeadBytes + content.Length];
-        RandomNumberGenerator.Fill(ticket.AsSpan(0, NonceBytes));
-        using var cipher = new AesGcm(_key, TagBytes);
-        cipher.Encrypt(ticket.AsSpan(0, NonceBytes), content, ticket.AsSpan(HeadBytes), ticket.AsSpan(NonceBytes, TagBytes), Encoding.UTF8.GetBytes(topic));
-        return Base64Url.EncodeToString(ticket);
+        var nonce = RandomNumberGenerator.GetBytes(Envelope.NonceBytes);
+        return Base64Url.EncodeToString(Envelope.Seal(_key, nonce, content, Encoding.UTF8.GetBytes(topic)));
     }
 
     /// <summary>What a ticket has. Throws <see cref="ProblemException"/> if it is not one for this topic, or if it has expired.</summary>
     public (string Authorization, string Tenant, long ExpiresMs) Open(string text, string topic, long nowMs)
     {
-        if (!Base64Url.IsValid(text, out var length) || length < HeadBytes + sizeof(long))
-        {
-            throw NotValid();
-        }
-
-        var ticket = Base64Url.DecodeFromChars(text);
-        var content = new byte[ticket.Length - HeadBytes];
+        byte[] content;
         try
         {
-            using var cipher = new AesGcm(_key, TagBytes);
-            cipher.Decrypt(ticket.AsSpan(0, NonceBytes), ticket.AsSpan(HeadBytes), ticket.AsSpan(NonceBytes, TagBytes), content, Encoding.UTF8.GetBytes(topic));
+            content = Envelope.Open(_key, Base64Url.DecodeFromChars(text), Encoding.UTF8.GetBytes(topic));
         }
-        catch (CryptographicException)
+        catch (Exception e) when (e is CryptographicException or FormatException)
         {
-            throw NotValid();
+            throw ProblemKind.Unauthenticated.Error("the ticket is damaged, or it is for another topic or another federation");
         }
 
         var expiresMs = BinaryPrimitives.ReadInt64BigEndian(content);
         var parts = Encoding.UTF8.GetString(content.AsSpan(sizeof(long))).Split('\n', 2);
         return nowMs < expiresMs ? (parts[1], parts[0], expiresMs) : throw Expired();
-
-        static ProblemException NotValid() => ProblemKind.Unauthenticated.Error("the ticket is damaged, or it is for another topic or another federation");
     }
 
     public static ProblemException Expired() => ProblemKind.Unauthenticated.Error("the ticket has expired");

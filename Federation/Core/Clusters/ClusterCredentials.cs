@@ -15,10 +15,6 @@ public sealed record ClusterCredentials
     /// <summary>Only for credentials with <see cref="Tokens"/>.</summary>
     private const byte TokenFormat = 2;
 
-    private const int NonceBytes = 12;
-    private const int TagBytes = 16;
-    private const int HeaderBytes = 1 + NonceBytes + TagBytes;
-
     /// <summary>Whether the brokers' listener has TLS.</summary>
     public bool IsEncrypted { get; init; }
 
@@ -66,14 +62,12 @@ public sealed record ClusterCredentials
         try
         {
             var bytes = Convert.FromBase64String(text);
-            if (bytes is not [Format or TokenFormat, ..] || bytes.Length < HeaderBytes)
+            if (bytes is not [Format or TokenFormat, ..])
             {
                 throw new FormatException("they have an unknown format");
             }
 
-            var plain = new byte[bytes.Length - HeaderBytes];
-            using var cipher = new AesGcm(KeyOf(secret, cluster, "key"), TagBytes);
-            cipher.Decrypt(bytes.AsSpan(1, NonceBytes), bytes.AsSpan(HeaderBytes), bytes.AsSpan(1 + NonceBytes, TagBytes), plain);
+            var plain = Envelope.Open(KeyOf(secret, cluster, "key"), bytes.AsSpan(1));
             using var reader = new BinaryReader(new MemoryStream(plain));
             string? Text() => reader.ReadBoolean() ? reader.ReadString() : null;
             var credentials = new ClusterCredentials
@@ -125,11 +119,8 @@ public sealed record ClusterCredentials
         }
 
         var plain = stream.ToArray();
-        var bytes = new byte[HeaderBytes + plain.Length];
-        bytes[0] = Tokens is null ? Format : TokenFormat;
-        HMACSHA256.HashData(KeyOf(secret, cluster, "nonce"), plain).AsSpan(0, NonceBytes).CopyTo(bytes.AsSpan(1));
-        using var cipher = new AesGcm(KeyOf(secret, cluster, "key"), TagBytes);
-        cipher.Encrypt(bytes.AsSpan(1, NonceBytes), plain, bytes.AsSpan(HeaderBytes), bytes.AsSpan(1 + NonceBytes, TagBytes));
+        var nonce = HMACSHA256.HashData(KeyOf(secret, cluster, "nonce"), plain).AsSpan(0, Envelope.NonceBytes);
+        byte[] bytes = [Tokens is null ? Format : TokenFormat, .. Envelope.Seal(KeyOf(secret, cluster, "key"), nonce, plain)];
         return Convert.ToBase64String(bytes);
     }
 

@@ -19,8 +19,8 @@ internal static class JsonInput
     /// <summary>A body without its byte-order mark.</summary>
     public static ReadOnlyMemory<byte> Utf8Of(ReadOnlyMemory<byte> bytes)
     {
-        bytes = bytes.Span.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes;
-        if (bytes.Span is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [0, _, ..] or [_, 0, ..] || !Utf8.IsValid(bytes.Span))
+        bytes = Utf8Text.WithoutMark(bytes);
+        if (bytes.Span is [0, _, ..] or [_, 0, ..] || !Utf8.IsValid(bytes.Span))
         {
             throw ProblemKind.Invalid.Error("the body is not in UTF-8; it may be in UTF-16 or in a Windows code page, or compressed without Content-Encoding");
         }

@@ -24,8 +24,8 @@ internal sealed class JsonSplitter
             var next = bytes[i];
             if (_depth == 0 && next != '{')
             {
-                // The last three are a byte-order mark.
-                start = next is (byte)' ' or (byte)'\t' or (byte)'\r' or (byte)'\n' || (!_hasBegun && next is 0xEF or 0xBB or 0xBF)
+                // A byte-order mark may arrive in parts.
+                start = " \t\r\n"u8.Contains(next) || (!_hasBegun && Kernel.Utf8Text.Strict.Preamble.Contains(next))
                     ? i + 1
                     : throw ProblemKind.Invalid.Error("each record must be a JSON object in UTF-8, without commas or brackets between them; the rest of the body is not read");
             }

@@ -13,7 +13,7 @@ internal sealed class ProtoReader(string text)
     /// <summary>Characters of the text that an error repeats.</summary>
     private const int ExcerptChars = 40;
 
-    private int _at = text.StartsWith('\uFEFF') ? 1 : 0;
+    private int _at = text.Length - Kernel.Utf8Text.WithoutMark(text).Length;
 
     /// <summary>Whether nothing but white space and comments is left.</summary>
     public bool IsAtEnd()

@@ -45,12 +45,12 @@ internal static class RequestBodies
 
     private static SchemaRequest Schema(JsonElement json)
     {
-        var text = ContractsJson.Text(json, "schema");
+        // Clients that read the schema from a file may leave the file's byte-order mark in it.
+        var text = Kernel.Utf8Text.WithoutMark(ContractsJson.Text(json, "schema") ?? "");
         var metadata = ContractsJson.ReadMetadata(json, "metadata");
         return new SchemaRequest
         {
-            // Clients that read the schema from a file may leave the file's byte-order mark in it. Blanks alone are no schema.
-            Text = string.IsNullOrWhiteSpace(text) ? null : text is ['\uFEFF', _, ..] ? text[1..] : text,
+            Text = string.IsNullOrWhiteSpace(text) ? null : text,
             Type = ContractsJson.Text(json, "schemaType"),
             References = ContractsJson.TryMember(json, "references", out var references) ? ContractsJson.ReadReferences(references) : [],
             Metadata = Tagging.WithTags(metadata, Tags(json, "schemaTagsToAdd"), Tags(json, "schemaTagsToRemove")),

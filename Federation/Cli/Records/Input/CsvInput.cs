@@ -87,7 +87,7 @@ internal sealed partial class CsvInput : IDisposable
         }
 
         string[] fields = [.. row.Where((_, index) => _header.ElementAtOrDefault(index) is { Length: > 0 })];
-        return Columns.Length > 1 && fields.Select(static field => field.TrimStart('\uFEFF').Trim()).SequenceEqual(Columns)
+        return Columns.Length > 1 && fields.Select(static field => Kernel.Utf8Text.WithoutMark(field).Trim()).SequenceEqual(Columns)
             ? throw place.Error("the row repeats the header")
             : (fields, place);
     }

@@ -135,7 +135,7 @@ internal sealed class TextInput
         {
         }
 
-        var (mark, encoding) = FileText.EncodingOf(Unread);
+        var (mark, encoding) = Kernel.Utf8Text.EncodingOf(Unread);
         _start += mark;
         if (encoding is not UTF8Encoding)
         {

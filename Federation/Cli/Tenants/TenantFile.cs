@@ -1,10 +1,12 @@
 using System.Globalization;
 using Federation.Cli.Schemas;
 using Federation.Cli.SignOn;
+using Federation.Cli.Yaml;
 using Kernel;
 using Protocol.Contracts.Control;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
+using static Federation.Cli.Yaml.YamlText;
 
 namespace Federation.Cli.Tenants;
 
@@ -121,50 +123,34 @@ internal sealed partial class TenantFile
     private void Parse(string name, string text)
     {
         _file = name;
-        var parser = new Parser(new StringReader(text));
-        try
+        var before = _mistakes.Count;
+        var documents = YamlText.Parse(text, Mistake);
+
+        // A file with a repeated key has lost one of its values.
+        foreach (var document in _mistakes.Count == before ? documents! : [])
         {
-            var yaml = new YamlStream();
-            yaml.Load(parser);
-            foreach (var document in yaml.Documents)
+            if (document is YamlMappingNode file && RegistryTenantsFile.IsIn(file))
             {
-                if (document.RootNode is YamlMappingNode file && RegistryTenantsFile.IsIn(file))
+                foreach (var (wish, line) in RegistryTenantsFile.Read(file))
                 {
-                    foreach (var (wish, line) in RegistryTenantsFile.Read(file))
+                    if (IsNew(wish.Name, line))
                     {
-                        if (IsNew(wish.Name, line))
-                        {
-                            _tenants.Add(new(name, wish, new Dictionary<string, int> { [""] = line }) { IsOfRegistry = true });
-                        }
+                        _tenants.Add(new(name, wish, new Dictionary<string, int> { [""] = line }) { IsOfRegistry = true });
                     }
                 }
-                else if (document.RootNode is YamlMappingNode rules && rules.Children.ContainsKey(DescribedRules.Key))
-                {
-                    ReadRules(rules);
-                }
-                else if (document.RootNode is YamlMappingNode tenant)
-                {
-                    Read(tenant);
-                }
-                else if (document.RootNode is not YamlScalarNode { Value: null or "" })
-                {
-                    Mistake(document.RootNode, "a tenant is expected, as `tenant: acme`");
-                }
             }
-        }
-        catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException { ParamName: "parser" })
-        {
-            // JSON is YAML too, and may be indented with tabs.
-            var (index, cause) = text.Split('\n').Select(YamlProblem.OfLine).Index().FirstOrDefault(static found => found.Item is not null);
-            if (cause is not null && !text.TrimStart().StartsWith('{'))
+            else if (document is YamlMappingNode rules && rules.Children.ContainsKey(DescribedRules.Key))
             {
-                _mistakes.Add(new(name, index + 1, $"not valid YAML: {cause}"));
-                return;
+                ReadRules(rules);
             }
-
-            // For some brackets that are not closed, the library throws InvalidOperationException.
-            var line = (e as YamlException)?.End.Line ?? parser.Current?.End.Line ?? 1;
-            _mistakes.Add(new(name, (int)line, $"not valid YAML: {e.InnerException?.Message ?? e.Message} Check the indentation, and put texts with ':' or '#' in quotes"));
+            else if (document is YamlMappingNode tenant)
+            {
+                Read(tenant);
+            }
+            else if (document is not YamlScalarNode { Value: null or "" })
+            {
+                Mistake(document, "a tenant is expected, as `tenant: acme`");
+            }
         }
     }
 
@@ -467,9 +453,6 @@ internal sealed partial class TenantFile
     }
 
     private string? Text(YamlNode node, string what) => node is YamlScalarNode { Value: { Length: > 0 } text } && !IsNull(node) ? text : Mistake<string>(node, $"write {what}");
-
-    /// <summary>Whether a value is the null of YAML and JSON, which tools write for a missing value. It is not a name.</summary>
-    private static bool IsNull(YamlNode node) => node is YamlScalarNode { Style: ScalarStyle.Plain, Value: "null" or "Null" or "NULL" or "~" };
 
     private bool IsTrue(YamlNode node)
     {

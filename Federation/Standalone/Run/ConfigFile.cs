@@ -1,8 +1,8 @@
 using System.Collections;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Federation.Cli.Yaml;
 using Kernel;
-using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
 namespace Federation.Standalone.Run;
@@ -108,39 +108,24 @@ internal sealed partial class ConfigFile
     public static ConfigFile Parse(string name, string text, IDictionary environment, bool isPublic = false)
     {
         var file = new ConfigFile(name, environment, isPublic);
-        var settings = new UniqueSettings(new StringReader(text), (line, message) => file.Add(line, message));
-        try
+        if (YamlText.Parse(text, (line, message) => file.Add(line, message)) is not { } documents)
         {
-            var yaml = new YamlStream();
-            yaml.Load(settings);
-            var root = yaml.Documents.Count > 0 ? yaml.Documents[0].RootNode : null;
-            if (yaml.Documents.Count > 1)
-            {
-                file.Add((int)yaml.Documents[1].RootNode.Start.Line, "a second document begins here; one file describes one process");
-            }
-
-            if (root is YamlMappingNode or null || root is YamlScalarNode { Value: null or "" })
-            {
-                file.Root = file.Section("", root as YamlMappingNode, 1);
-            }
-            else
-            {
-                file.Add((int)root.Start.Line, "settings are expected, as `region: eu-west`");
-            }
+            return file;
         }
-        catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException { ParamName: "parser" })
-        {
-            var reasons = YamlMistakes.Find(text);
-            foreach (var (line, message) in reasons)
-            {
-                file.Add(line, message);
-            }
 
-            if (reasons.Count == 0)
-            {
-                var end = e is YamlException yaml ? yaml.End.Line : settings.Current?.End.Line ?? 1;
-                file.Add((int)end, $"not valid YAML: {e.InnerException?.Message ?? e.Message} Check the indentation, and put texts with ':', '#' or '*' in quotes.");
-            }
+        if (documents is [_, var second, ..])
+        {
+            file.Add((int)second.Start.Line, "a second document begins here; one file describes one process");
+        }
+
+        var root = documents.FirstOrDefault();
+        if (root is YamlMappingNode or null or YamlScalarNode { Value: null or "" })
+        {
+            file.Root = file.Section("", root as YamlMappingNode, 1);
+        }
+        else
+        {
+            file.Add((int)root.Start.Line, "settings are expected, as `region: eu-west`");
         }
 
         return file;

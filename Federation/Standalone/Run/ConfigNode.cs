@@ -1,7 +1,7 @@
 using System.Globalization;
+using Federation.Cli.Yaml;
 using Kernel;
 using QuotaService.Core.Quotas;
-using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
 namespace Federation.Standalone.Run;
@@ -32,9 +32,7 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
         {
             case null:
                 return null;
-
-            // Tools write null for a missing value. It must not become a token or a folder.
-            case YamlScalarNode { Value: { Length: > 0 } value } and not YamlScalarNode { Style: ScalarStyle.Plain, Value: "null" or "Null" or "NULL" or "~" }:
+            case YamlScalarNode { Value: { Length: > 0 } value } scalar when !YamlText.IsNull(scalar):
                 return value;
             case YamlScalarNode:
                 Mistake(name, "has no value; write one, or remove the line");

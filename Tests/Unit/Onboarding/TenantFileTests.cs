@@ -126,12 +126,16 @@ public sealed class TenantFileTests
     [InlineData("{ \"tenant\": null }", "f:1: write a name")]
     [InlineData("tenant: acme\nquotas: {{ limits }}", "f:2: a name is expected before ':'")]
     [InlineData("tenant: acme\nregions: [eu, us\nplan: small\n", "f:")]
-    [InlineData("tenant: acme\n  plan: small", "f:2: not valid YAML")]
+    [InlineData("tenant: acme\n  plan: small", "f:2: plan is indented below tenant")]
+    [InlineData("tenant: acme\nplan: a\nplan: b", "f:3: plan is in line 2 already")]
+    [InlineData("tenant: a\nacls:\n  - principal: a\n    topic: b\nplan: a\n---\ntenant: b\nacls:\n- principal: a\n  topic: *",
+        "f:10: topic has a value that means something else in YAML")]
+    [InlineData("{\n\t\"tenant\": \"acme\"\n\t\"plan\": \"a\"\n}", "f:3: not valid YAML")]
     [InlineData("tenant: acme\nplan: small\ntopics:\n  orders:\n    home: eu\n\tpartitions: 3\n",
-        "f:6: not valid YAML: the line begins with a tab")]
-    [InlineData("tenant: acme\nregions: [eu,\n  us]\ntopics:\n\torders: {}\n", "f:5: not valid YAML: the line begins with a tab")]
-    [InlineData("tenant:\u00A0acme\nplan: small\n", "f:1: not valid YAML: a non-breaking space")]
-    [InlineData("```yaml\ntenant: acme\n```\n", "f:1: not valid YAML: the line is a code fence")]
+        "f:6: the line begins with a tab")]
+    [InlineData("tenant: acme\nregions: [eu,\n  us]\ntopics:\n\torders: {}\n", "f:5: the line begins with a tab")]
+    [InlineData("tenant:\u00A0acme\nplan: small\n", "f:1: a non-breaking space")]
+    [InlineData("```yaml\ntenant: acme\n```\n", "f:1: the line is a code fence")]
     public void A_mistake_has_its_line_and_the_fix(string text, string says)
     {
         var (tenants, mistakes) = TenantFile.ParseText("f", text);

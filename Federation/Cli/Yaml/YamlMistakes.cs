@@ -1,9 +1,7 @@
-using Kernel;
-
-namespace Federation.Standalone.Run;
+namespace Federation.Cli.Yaml;
 
 /// <summary>
-/// Finds the usual reasons why a configuration file is not YAML. A parser stops at the first one, and often names a line further down. Pure.
+/// Finds the usual reasons why a file is not YAML. A parser stops at the first one, and often names a line further down. Pure.
 /// </summary>
 internal static class YamlMistakes
 {
@@ -13,7 +11,7 @@ internal static class YamlMistakes
         var found = new List<(int, string)>();
         var columns = new Stack<int>();
         var above = (Name: "", HasValue: false);
-        var number = 0;
+        var (number, isSimple) = (0, true);
         foreach (var line in text.Split('\n'))
         {
             number++;
@@ -24,15 +22,37 @@ internal static class YamlMistakes
                 continue;
             }
 
-            if (YamlProblem.OfLine(line) is { } pasted)
+            if (WhyPasted(line[..column], content) is { } pasted)
             {
                 found.Add((number, pasted));
                 continue;
             }
 
+            if (!isSimple)
+            {
+                continue;
+            }
+
+            if (content.Count(static c => c is '{' or '[') != content.Count(static c => c is '}' or ']')
+                || content.Contains(": |", StringComparison.Ordinal) || content.Contains(": >", StringComparison.Ordinal))
+            {
+                // A value continues in the next lines, to which the other checks do not apply.
+                isSimple = false;
+                continue;
+            }
+
+            if (content == "---")
+            {
+                columns.Clear();
+                above = default;
+                continue;
+            }
+
             if (content[0] == '-')
             {
-                // An entry of a list.
+                // An entry of a list, whose further settings begin where its first one does.
+                _ = WhyMisplaced("", column + content.Length - content[1..].TrimStart().Length, columns, default);
+                above = default;
                 continue;
             }
 
@@ -51,12 +71,6 @@ internal static class YamlMistakes
             }
 
             var value = content[(colon + 1)..].TrimStart();
-            if (value.StartsWith('|') || value.StartsWith('>') || value.Count(static c => c is '{' or '[') != value.Count(static c => c is '}' or ']'))
-            {
-                // The value continues in the next lines, to which these checks do not apply.
-                break;
-            }
-
             if (WhyIllegal(name, value) is { } why)
             {
                 found.Add((number, why));
@@ -72,6 +86,16 @@ internal static class YamlMistakes
 
         return found;
     }
+
+    /// <summary>Finds what editors and web pages put into YAML.</summary>
+    private static string? WhyPasted(string indentation, string content) => content switch
+    {
+        ['`', '`', '`', ..] => "the line is a code fence of Markdown; remove it",
+        _ when indentation.Contains('\t') => "the line begins with a tab; write spaces",
+        _ when indentation.AsSpan().ContainsAnyExcept(' ') => "the line begins with a non-breaking space; write plain spaces",
+        _ when content.Contains(":\u00A0", StringComparison.Ordinal) => "a non-breaking space follows the colon; write a plain space",
+        _ => null,
+    };
 
     private static string? WhyIllegal(string name, string value)
     {

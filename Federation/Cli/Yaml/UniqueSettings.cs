@@ -1,7 +1,7 @@
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
-namespace Federation.Standalone.Run;
+namespace Federation.Cli.Yaml;
 
 /// <summary>
 /// A YAML parser that skips duplicate settings and reports them. YAML forbids duplicates: the whole document would fail to load, and its other mistakes would

@@ -1,8 +1,7 @@
-using System.Buffers.Text;
 using System.Globalization;
 using System.Net;
-using System.Text;
-using System.Text.Json;
+using Duende.IdentityModel.Client;
+using Federation.Core.SignOn;
 using Kernel;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -33,73 +32,59 @@ internal sealed class TokenEndpoint(TokenSettings settings, string clientId, str
             AllowAutoRedirect = false, UseProxy = !_url.IsLoopback, SslOptions = _tls.CreateOptions(_url.IdnHost),
         };
         using var http = new HttpClient(handler) { MaxResponseContentBufferSize = MaxAnswerBytes };
-        var form = new Dictionary<string, string> { ["grant_type"] = "client_credentials" };
-        if (settings.Scope is { } scope)
-        {
-            form["scope"] = scope;
-        }
 
         // Like Kafka's clients by default, and unlike the RFC, this does not URL-encode the id and the secret.
-        using var request = new HttpRequestMessage(HttpMethod.Post, _url) { Content = new FormUrlEncodedContent(form) };
-        request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{clientId}:{secret}")));
-        request.Headers.Accept.Add(new("application/json"));
-        try
+        using var request = new ClientCredentialsTokenRequest
         {
-            using var answer = await http.SendAsync(request, cancel).ConfigureAwait(false);
-            return Read(answer.StatusCode, await answer.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false));
-        }
-        catch (HttpRequestException e)
-        {
-            throw new IOException($"{Name} cannot be used: {e.GetBaseException().Message}", e);
-        }
+            RequestUri = _url, ClientId = clientId, ClientSecret = secret, Scope = settings.Scope,
+            AuthorizationHeaderStyle = BasicAuthenticationHeaderStyle.Rfc2617,
+        };
+        var answer = await http.RequestClientCredentialsTokenAsync(request, cancel).ConfigureAwait(false);
+        cancel.ThrowIfCancellationRequested();
+        return Read(answer);
     }
 
     /// <summary>The token in an answer. Errors have only the endpoint's code, because its description may repeat the secret.</summary>
-    internal (string Token, TimeSpan Lifetime) Read(HttpStatusCode status, byte[] json)
+    internal (string Token, TimeSpan Lifetime) Read(TokenResponse answer)
     {
-        if (status != HttpStatusCode.OK)
+        if (answer is { HttpResponse: null, Exception: { } failure })
         {
-            var code = Field(json, "error") is { Length: <= MaxErrorChars } error && IsWord(error) ? $" {error}" : "";
+            throw new IOException($"{Name} cannot be used: {failure.GetBaseException().Message}", failure);
+        }
+
+        if (answer.HttpStatusCode is var status and not HttpStatusCode.OK)
+        {
+            var code = Field(answer, "error") is { Length: <= MaxErrorChars } error && IsWord(error) ? $" {error}" : "";
             var message = $"{Name} answers the client {clientId} with {(int)status}{code}";
             throw status is HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
                 ? BrokerFailure.Denied(message) : new IOException(message);
         }
 
-        if (Field(json, "access_token") is not { } token || !IsWord(token))
+        if (Field(answer, "access_token") is not { } token || !IsWord(token))
         {
             throw new IOException($"{Name} sends no valid access_token");
         }
 
         // An endpoint may send a stored token again. Brokers go by the time in the token.
-        var end = token.Split('.') is [_, var claims, _] ? EndOf(claims) : null;
-        double?[] stated = [Number(json, "expires_in"), end - (time.GetUtcNow().ToUnixTimeMilliseconds() / 1_000.0)];
+        var end = Number(TokenClaims.Find(TokenClaims.In(token), "exp"));
+        double?[] stated = [Number(Field(answer, "expires_in")), end - (time.GetUtcNow().ToUnixTimeMilliseconds() / 1_000.0)];
         var seconds = stated.Where(static left => left > 0).Min() ?? DefaultLifetimeSeconds;
         return (token, TimeSpan.FromSeconds(Math.Min(seconds, MaxLifetimeSeconds)));
     }
 
     private static bool IsWord(string text) => text.Length > 0 && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
 
-    private static double? EndOf(string claims)
-    {
-        var json = new byte[claims.Length];
-        return Base64Url.DecodeFromChars(claims, json, out _, out var length) == System.Buffers.OperationStatus.Done
-            ? Number(json[..length], "exp") : null;
-    }
+    private static double? Number(string? text) => double.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    /// <summary>Also accepts a number in a string.</summary>
-    private static double? Number(byte[] json, string name) =>
-        double.TryParse(Field(json, name), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
-
-    private static string? Field(byte[] json, string name)
+    private static string? Field(TokenResponse answer, string name)
     {
         try
         {
-            using var document = JsonDocument.Parse(json);
-            return document.RootElement.TryGetProperty(name, out var value)
-                && value.ValueKind is JsonValueKind.String or JsonValueKind.Number ? value.ToString() : null;
+            return answer.TryGet(name);
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        catch (InvalidOperationException)
         {
+            // The JSON has a string that is not valid Unicode.
             return null;
         }
     }

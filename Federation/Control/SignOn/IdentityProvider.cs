@@ -1,6 +1,4 @@
-using System.Buffers.Text;
 using System.Text;
-using System.Text.Json;
 using Duende.IdentityModel.Client;
 using Federation.Control.Groups;
 using Federation.Core.SignOn;
@@ -43,19 +41,6 @@ internal sealed class IdentityProvider : IDisposable
 
     public HttpClient Http { get; }
 
-    /// <summary>The claims of a JWT, which this does not verify; none if the text is not a JWT.</summary>
-    public static List<string> ClaimsIn(string token)
-    {
-        try
-        {
-            return token.Split('.') is [_, var payload, _] ? TokenClaims.Read(JsonElement.Parse(Base64Url.DecodeFromChars(payload))) : [];
-        }
-        catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
-        {
-            return [];
-        }
-    }
-
     public async Task<DiscoveryDocumentResponse> RoutesAsync(CancellationToken cancel) =>
         (await _metadata.GetAsync(lacksKey: false, cancel).ConfigureAwait(false)).Routes!;
 
@@ -69,7 +54,7 @@ internal sealed class IdentityProvider : IDisposable
         }
 
         return verdict is TokenVerdict.Valid valid
-            ? (TokenClaims.WithoutUnverified(ClaimsIn(token)), valid.ExpiresAtMs)
+            ? (TokenClaims.WithoutUnverified(TokenClaims.In(token)), valid.ExpiresAtMs)
             : throw RefusedException.Unauthorized(
                 $"{((TokenVerdict.Invalid)verdict).Reason} (provider {Options.Name}: issuer {Options.Issuer}, audience {audience})");
 

@@ -163,7 +163,7 @@ internal sealed class SingleSignOn(SignOnOptions options, IControlLedger ledger,
 
     private async Task<SignedOnOperator?> FindPipelineAsync(string token, CancellationToken cancel)
     {
-        if (_providers.Length == 0 || TokenClaims.Find(IdentityProvider.ClaimsIn(token), "iss") is not { } issuer)
+        if (_providers.Length == 0 || TokenClaims.Find(TokenClaims.In(token), "iss") is not { } issuer)
         {
             return null;
         }

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text.Json;
 using Kernel;
 
@@ -18,6 +19,19 @@ internal static class TokenClaims
         var claims = new List<string>();
         Add(claims, "", token);
         return claims;
+    }
+
+    /// <summary>The claims of a JWT, which this does not verify; none if the text is not a JWT.</summary>
+    public static List<string> In(string token)
+    {
+        try
+        {
+            return token.Split('.') is [_, var payload, _] ? Read(JsonElement.Parse(Base64Url.DecodeFromChars(payload))) : [];
+        }
+        catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
+        {
+            return [];
+        }
     }
 
     public static string NameOf(string claim) => claim.Split('=', 2)[0];

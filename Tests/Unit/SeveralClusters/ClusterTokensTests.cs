@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Amazon.Runtime;
+using Duende.IdentityModel.Client;
 using Federation.Clusters.Tokens;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -60,16 +61,43 @@ public sealed class ClusterTokensTests
     [InlineData("""{"access_token":"x.eyJleHAiOjEwMjB9.","expires_in":300}""", 20)]
     [InlineData("""{"access_token":"x","expires_in":1e300}""", 86_400)]
     [InlineData("""{"access_token":"x"}""", 60)]
-    public void A_token_ends_at_the_earliest_stated_time_and_a_damaged_answer_is_read_or_refused(string json, int seconds)
+    public async Task A_token_ends_at_the_earliest_stated_time_and_a_damaged_answer_is_read_or_refused(string json, int seconds)
     {
-        Assert.Equal(TimeSpan.FromSeconds(seconds), _endpoint.Read(HttpStatusCode.OK, Encoding.UTF8.GetBytes(json)).Lifetime);
+        Assert.Equal(TimeSpan.FromSeconds(seconds), (await ReadAsync(Encoding.UTF8.GetBytes(json))).Lifetime);
         var random = new Random(seconds);
         for (var i = 0; i < 500; i++)
         {
             var damaged = Encoding.UTF8.GetBytes(json);
             damaged[random.Next(damaged.Length)] = (byte)random.Next(256);
-            Assert.True(Record.Exception(() => _endpoint.Read(HttpStatusCode.OK, damaged)) is null or IOException, $"run {i}");
+            Assert.True(await Record.ExceptionAsync(() => ReadAsync(damaged)) is null or IOException, $"run {i}");
         }
+
+        async Task<(string Token, TimeSpan Lifetime)> ReadAsync(byte[] body)
+        {
+            using var answer = new HttpResponseMessage(HttpStatusCode.OK) { Content = new ByteArrayContent(body) };
+            return _endpoint.Read(await ProtocolResponse.FromHttpResponseAsync<TokenResponse>(answer));
+        }
+    }
+
+    [Theory]
+    [InlineData(401, """{"error":"invalid_client","error_description":"ä+/%"}""", "answers the client fed with 401 invalid_client")]
+    [InlineData(503, "<html>", "answers the client fed with 503")]
+    [InlineData(200, "[1]", "sends no valid access_token")]
+    [InlineData(200, """{"access_token":"\uD800"}""", "sends no valid access_token")]
+    [InlineData(200, null, "262144.")]
+    public async Task The_secret_is_sent_as_it_is_and_an_error_names_its_cause(int status, string? body, string cause)
+    {
+        await using var provider = await HttpDoor.FakeService.StartAsync("provider");
+        var sent = "";
+        provider.Handler = http =>
+        {
+            (sent, http.Response.StatusCode) = ($"{http.Request.Headers.Authorization}", status);
+            return http.Response.WriteAsync(body ?? new string(' ', 300_000));
+        };
+        var endpoint = new TokenEndpoint(new() { Endpoint = $"{provider.Url}" }, "fed", "ä+/%", _time);
+        var failure = await Assert.ThrowsAnyAsync<IOException>(() => endpoint.IssueAsync(CancellationToken.None));
+        Assert.EndsWith(cause, failure.Message, StringComparison.Ordinal);
+        Assert.Equal($"Basic {Convert.ToBase64String("fed:ä+/%"u8)}", sent);
     }
 
     /// <summary>Computes the signature without the SDK. That gets dummy credentials, and a token service on this machine.</summary>

@@ -30,8 +30,8 @@ public sealed class SignOnLedgerTests
     [Fact]
     public void A_damaged_token_has_only_claims_with_names_and_values() => Gen
         .Select(Gen.Int[0, Claims.Length - 4], Gen.Int[0, 4], Gen.Int[0, Damage.Length - 1].Select(static at => Damage[at]))
-        .Sample(static (at, removed, inserted) => IdentityProvider
-            .ClaimsIn($"a.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(Claims.Remove(at, removed).Insert(at, inserted)))}.b")
+        .Sample(static (at, removed, inserted) => TokenClaims
+            .In($"a.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(Claims.Remove(at, removed).Insert(at, inserted)))}.b")
             .TrueForAll(static claim => claim.Split('=', 2) is [not "", not ""]));
 
     [Fact]

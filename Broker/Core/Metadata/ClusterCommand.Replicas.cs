@@ -15,8 +15,8 @@ public abstract partial record ClusterCommand
     /// </param>
     /// <param name="IsOtherAlive">The controller has heard from the registered incarnation within the session timeout.</param>
     /// <param name="Replaces">
-    /// The broker epoch of the newest registration that the process knows; -1: none. It does not replace a newer one of another process. Null replaces any: earlier
-    /// versions do not send it.
+    /// The broker epoch of the newest registration that the process knows; -1: none. It does not replace a newer one of another process.
+    /// Null replaces any.
     /// </param>
     public sealed record RegisterBroker(BrokerRegistration Broker, bool KeptRecords, bool IsOtherAlive, long? Replaces = null) : ClusterCommand;
 

@@ -28,7 +28,7 @@ internal sealed class AlterHomesApi(MetadataStore metadata, AlterHomeApi single)
         }
         catch (IOException)
         {
-            // During an upgrade, the controller may know only the command for one topic. AlterHome also reports any other cause.
+            // The caller then sends AlterHome for each topic, which reports the cause.
             return new();
         }
 

@@ -27,12 +27,6 @@ internal sealed class UpdateFeaturesApi(MetadataStore metadata) : Api<UpdateFeat
 
     private async ValueTask<ClusterReply.Done> DecideAsync(ClusterCommand.UpdateFeatures command)
     {
-        if (metadata.Image is { Features.IsEmpty: true } image)
-        {
-            // The controller may be too old to know the command. No level can change yet, so this broker can answer.
-            return (ClusterReply.Done)FeatureRules.Update(image, command).Reply;
-        }
-
         try
         {
             return (ClusterReply.Done)await metadata.ExecuteAsync(command).ConfigureAwait(false);

@@ -99,7 +99,7 @@ internal static class AclCommands
     {
         PrintAcls(acls, format);
 
-        // An older control node does not name the default.
+        // A control node of release d0d43aa does not name the default.
         var value = acls.Default ?? (acls.Acls.Length > 0 ? "allow" : null);
         var closed = acls.Closed is { } names ? $", except {Records.TerminalText.Of(string.Join(", ", names))}" : "";
         if (format == Output.Table)

@@ -189,15 +189,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private async Task<TopicVerdict> TryOnClusterAsync(FederatedTopic topic, CancellationToken cancel)
     {
         var cluster = Clusters.Of(topic.Tenant).Admin;
-        var isGuarded = topic.NeedsGuard() && !await cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
         if (await Clusters.Of(topic.Tenant).Replicas.TryAsync(topic, cancel).ConfigureAwait(false) is { } verdict)
         {
             return verdict;
-        }
-
-        if (topic.Failover == FailoverMode.Auto && !isGuarded && !await cluster.HasLeasesAsync(cancel).ConfigureAwait(false))
-        {
-            return new(ErrorCode.UnsupportedVersion, "automatic failover needs brokers of this version or a newer one", 0);
         }
 
         var (error, message, _) = await cluster.CreateAsync(topic, validateOnly: true, cancel).ConfigureAwait(false);

@@ -104,21 +104,6 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
         return ((ErrorCode)result.ErrorCode, result.ErrorMessage, result.TopicId);
     }
 
-    /// <summary>Whether the cluster can refuse writes while it has no lease. Apache Kafka cannot: it closes the connection when it receives an unknown request.</summary>
-    public async Task<bool> HasLeasesAsync(CancellationToken cancel)
-    {
-        var broker = _client.Any;
-        try
-        {
-            await CallAsync<GrantLeaseRequest, GrantLeaseResponse>(new(), 0, cancel).ConfigureAwait(false);
-            return true;
-        }
-        catch (IOException e) when (broker.IsClosedByBroker(e))
-        {
-            return false;
-        }
-    }
-
     /// <summary>Adds partitions to a topic.</summary>
     /// <param name="partitions">The new total number of partitions.</param>
     public async Task<(ErrorCode Error, string? Message)> AddPartitionsAsync(string clusterName, int partitions, CancellationToken cancel)

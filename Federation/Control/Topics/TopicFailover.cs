@@ -36,7 +36,7 @@ public sealed class TopicFailover(ControlNode control, IControlLedger ledger)
             return new(FederationError.Invalid, why, null, true);
         }
 
-        // The home's cluster or, for Apache Kafka, the gateways may be too old for leases.
+        // The home's cluster may refuse the topic with this mode.
         if (mode == FailoverMode.Auto && ledger.Image.Topics.TryGetValue(QualifiedName.Of(tenant, name), out var topic)
             && await control.WhyRefusedAsync(topic with { Failover = mode }, topic.Home, cancel).ConfigureAwait(false) is { Error: FederationError.Invalid } refused)
         {

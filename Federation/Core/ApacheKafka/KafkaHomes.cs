@@ -53,7 +53,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
 
     private IEnumerable<RegionCall> Read(List<FederatedTopic> topics)
     {
-        // During an upgrade, the ledger cannot note the replicas yet. The rules for repairs would then take the cluster for one of Federation's.
+        // Until the ledger has the replicas, the rules for repairs would take the cluster for one of Federation's.
         if (!topics.Exists(topic => topic.IsOnKafka(region)) && topics.Exists(topic => topic.Home == region))
         {
             yield break;

@@ -38,7 +38,7 @@ internal sealed class ClusterBrokers
     }
 
     /// <summary>Sends one of Federation's private requests to every broker. Fails if a broker does not answer.</summary>
-    /// <param name="result">Gets all answers, or null if a broker is Apache Kafka, or too old for the request.</param>
+    /// <param name="result">Gets all answers, or null if a broker is Apache Kafka.</param>
     public IEnumerable<RegionCall> AskAll<TRequest, TResponse>(TRequest request, Action<List<TResponse>?> result, short version = 0)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : class, IWireMessage<TResponse>, new()

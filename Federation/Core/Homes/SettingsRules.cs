@@ -62,7 +62,7 @@ internal static class SettingsRules
         };
     }
 
-    /// <summary>Like the defaults, a version needs all control nodes to be upgraded.</summary>
+    /// <summary>A version counts only together with the defaults.</summary>
     private static SettingsVersion? RecordedVersion(FederationCommand.NoteSettings note) =>
         note is { Defaults: not null, Version.Number: > 0 } ? note.Version : null;
 

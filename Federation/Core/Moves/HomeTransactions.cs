@@ -37,7 +37,7 @@ internal sealed class HomeTransactions(RegionMachine machine, TransactionReader 
         }
     }
 
-    /// <summary>During an upgrade, the ledger refuses to open the gate. The move waits all the same.</summary>
+    /// <summary>If the ledger cannot open the gate, the move waits all the same.</summary>
     public IEnumerable<RegionCall> Admit(string? transactionalId)
     {
         var (image, round) = (machine.Image, topic.Move!.Round);

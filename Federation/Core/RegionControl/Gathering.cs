@@ -146,7 +146,7 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
         {
             var note = new FederationCommand.NoteFenced(topic.Tenant.Name, topic.Name, topic.FencingEpoch, ends) { IsFailover = true };
 
-            // During an upgrade, the ledger refuses this. Producers must not wait for a report that only errs on the safe side.
+            // Producers must not wait for a report that only errs on the safe side.
             yield return new Execute(note.About(topic)) { MayFail = true };
         }
     }

@@ -57,7 +57,7 @@ public sealed record RegionAddresses(RegionId Region)
     /// <summary>The HTTP address for the federation's own machines; null if they use <see cref="Http"/> too.</summary>
     public Uri? HttpInside { get; init; }
 
-    /// <summary>The HTTP address with TLS; null if there is none, or if an earlier version serves it.</summary>
+    /// <summary>The HTTP address with TLS; null if there is none.</summary>
     public Uri? Https { get; init; }
 
     /// <summary>The control API itself, without the HTTP front end.</summary>

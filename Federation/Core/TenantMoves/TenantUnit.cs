@@ -21,9 +21,6 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
-    // Older gateways still answer the fetches that wait at the brokers. These return within the clients' default for fetch.max.wait.ms.
-    private static readonly TimeSpan OpenFetches = TimeSpan.FromMilliseconds(600);
-
     private readonly ProducerCopies _producers = new(run);
     private TenantTransactions? _transactions;
     private bool _isBehind;
@@ -214,7 +211,6 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
         yield return All.One(run.ConfirmGateways());
         run.Awaited = $"{run.From} has not described the tenant's groups";
         var (end, logs) = (run.Machine.Now + CommitWait, run.Source());
-        yield return run.Wait(CommitWait < OpenFetches ? CommitWait : OpenFetches);
         var shared = new SharedLogs(run);
         yield return All.Calls([logs.Read(), shared.ReadSource()]);
         shared.Source.Values.ToList().ForEach(topic => logs.Topics.Add(topic.Name, topic));

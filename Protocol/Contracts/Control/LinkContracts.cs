@@ -8,7 +8,7 @@ public sealed record LinkProcessList(LinkProcess[] Processes);
 
 /// <summary>A process with the role link.</summary>
 /// <param name="Name">The setting `node` of the process.</param>
-/// <param name="State">working; or idle: it gets no partitions, because it does not answer, cannot work, or the federation's upgrade is not complete.</param>
+/// <param name="State">working; or idle: it gets no partitions, because it does not answer or cannot work.</param>
 /// <param name="Receives">The number of partitions that it mirrors from other regions.</param>
 /// <param name="Sends">The number of partitions that it sends to other regions.</param>
 public sealed record LinkProcess(string Region, string Name, string State, int Receives, int Sends)

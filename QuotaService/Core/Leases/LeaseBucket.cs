@@ -205,10 +205,7 @@ public sealed partial class LeaseBucket(LeaseTimes times)
     /// <summary>How much all holders together may save up from their shares.</summary>
     private double SavingsOf(BucketLimit limit) => limit.Rate * Math.Min(_savings, limit.Burst / (2 * limit.Rate));
 
-    /// <summary>
-    /// The holder's share as a part of the rate. The release of 2026-12-23 stores it in units per second, and during an upgrade, gateways of both versions use the
-    /// same bucket.
-    /// </summary>
+    /// <summary>The holder's share as a part of the rate. The release of 2026-12-23 has stored it in units per second.</summary>
     private static double Part(Holder holder, double rate) => holder.Share > 1 ? holder.Share / rate : holder.Share;
 
     /// <summary>The part of the rate that this bucket may give out.</summary>

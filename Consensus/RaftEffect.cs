@@ -45,4 +45,7 @@ public abstract record RaftEffect
 
     /// <summary>The log has records of a feature level that this version cannot read. The replica does nothing until a newer version starts.</summary>
     public sealed record LevelTooNew : RaftEffect;
+
+    /// <summary>The leader writes at a feature level below <see cref="RaftSettings.OldestLevel"/>. The replica does nothing more.</summary>
+    public sealed record LevelTooOld : RaftEffect;
 }

@@ -193,6 +193,13 @@ public sealed partial class RaftMachine
         // Apply entries only after the leader has confirmed that both logs are equal.
         if (response is { Diverging: null, Snapshot: null })
         {
+            if (HasOldLeader())
+            {
+                _isStopped = true;
+                _outbox.Add(new RaftEffect.LevelTooOld());
+                return;
+            }
+
             _leadersHighWatermark = response.HighWatermark;
             _confirmedHighWatermark = _relay is null ? response.HighWatermark : _confirmedHighWatermark;
             MoveHighWatermark(_leadersHighWatermark);
@@ -200,6 +207,13 @@ public sealed partial class RaftMachine
 
         Fetch();
     }
+
+    /// <summary>
+    /// A leader with this version raises an old level before it writes records. The level alone shows nothing: stored logs have old ones.
+    /// Nor does a relay, which may still be in an epoch from before the upgrade.
+    /// </summary>
+    private bool HasOldLeader() => Log.Config.Level < _settings.OldestLevel && _relay is null
+        && Log.End > Log.Start && Log.LastEpoch == Epoch && Log[Log.End - 1].Kind == EntryKind.Records;
 
     /// <summary>Whether this is the first response to the newest request. The log may already have the entries of any other response.</summary>
     private bool IsAwaited(long number)

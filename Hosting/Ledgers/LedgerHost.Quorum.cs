@@ -68,10 +68,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
             return "the end of this replica's log was damaged: it does not vote until it has fetched the lost entries from the leader";
         }
 
-        // A leader with this version raises the level when it is elected.
-        var hasOldLeader = _machine.Role == RaftRole.Follower && _machine.Log.Config is { Voters.IsEmpty: false, Level: var level }
-            && level < _codec.OldestLevel;
-        return hasOldLeader ? $"the leader of the {_options.Name} holds an old feature level, or {Kernel.Releases.TooOld}" : _refusal;
+        return _refusal;
     }
 
     /// <summary>Answers a request of another replica. Throws <see cref="TimeoutException"/> if there is no answer in time.</summary>

@@ -295,6 +295,9 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage> : ILog
             case RaftEffect.LevelTooNew:
                 throw new InvalidDataException(
                     $"the {_options.Name} holds records that this version cannot read (it reads feature level {_codec.Level}): start a newer version of this node");
+            case RaftEffect.LevelTooOld:
+                throw new InvalidDataException(
+                    $"the leader of the {_options.Name} holds an old feature level, or {Kernel.Releases.TooOld}");
             default:
                 throw new Kernel.InvariantBrokenException($"unknown effect {effect.GetType().Name}");
         }

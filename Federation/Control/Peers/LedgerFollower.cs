@@ -222,12 +222,19 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         using var replica = Host.Open(options, new FederationLedger(), new ControlCodec(), peers, _clock, _logger);
         var changed = new SemaphoreSlim(1);
         replica.Changed += () => changed.Release();
+        _ = replica.Failed.ContinueWith(_ => changed.Release(), TaskScheduler.Default);
         _replica = replica;
         try
         {
             FederationImage? published = null;
             while (await Task.WhenAny(ended, changed.WaitAsync(CancellationToken.None)).ConfigureAwait(false) != ended)
             {
+                if (replica.Failed.IsCompleted)
+                {
+                    Note((await replica.Failed.ConfigureAwait(false)).Message);
+                    break;
+                }
+
                 // A replica that is behind would take back changes that this process has served.
                 if (replica.Image is var image && image.Version >= first.State && !ReferenceEquals(image, published))
                 {

@@ -179,11 +179,12 @@ public sealed class LedgerQuorumTests : IDisposable
     }
 
     [Fact]
-    public async Task A_new_node_that_follows_a_leader_with_an_old_level_names_the_upgrade_step()
+    public async Task A_new_node_refuses_a_leader_that_writes_at_an_old_level_and_names_the_upgrade_step()
     {
-        await FormAsync(1);
+        await (await FormAsync(1)).ExecuteAsync("old");
         var joining = Open(1, forms: false, level: 2, oldest: 2);
-        await Wait.UntilAsync(() => joining.Status.Trouble?.Contains("stop all processes", StringComparison.Ordinal) == true);
+        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => joining.Ready.WaitAsync(Limit));
+        Assert.Contains("stop all processes", refusal.Message, StringComparison.Ordinal);
     }
 
     private async Task<Host> FormAsync(int nodes)

@@ -90,6 +90,10 @@ internal static class ExportCommand
             names.UnionWith(session.Context is { } only ? [ContextName(only)]
                 : (await reader.ContextsAsync(session.Cancel).ConfigureAwait(false)).Select(ContextName).Append(SubjectText.Global));
         }
+        else if (names.Count == 0)
+        {
+            throw new CliException($"no subject begins with '{prefix}'; nothing was written", ExitCode.NotFound);
+        }
 
         var progress = new ProgressLine(session.Error, "settings", names.Count);
         return new ExportFile(ordered, await reader.AllAsync(names, progress, session.Cancel).ConfigureAwait(false))

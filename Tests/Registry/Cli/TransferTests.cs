@@ -212,6 +212,8 @@ public class TransferTests
         Assert.Contains("fed: base version 1 is not in the export, but schemas in it refer to it", part.Error);
         Assert.Equal(["registry", "schema", "schema", "schema", "config", "config", "end"],
             part.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement.GetProperty("kind").GetString()));
+        (await At(from, "export", "--out", folder.Path("typo"), "--prefix", "typo")).Ends(3);
+        Assert.False(File.Exists(folder.Path("typo")));
         (await At(from, "export", "--out", folder.Path("none/x"))).Ends(1);
         (await At(from, "import", folder.Path("none"))).Ends(3);
 

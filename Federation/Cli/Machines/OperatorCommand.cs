@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Kernel.Ids;
+using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Machines;
 
@@ -27,7 +28,12 @@ internal static class OperatorCommand
     {
         Role.OneOf("viewer", "admin");
         return new Command("operator", "Adds an operator to a file, and prints the token once. To revoke the token, remove the operator's line") { Name, Role, Tenant, File, Certificate }
-            .Runs((parsed, _) => Task.FromResult(Add(parsed.GetValue(Name)!, parsed.GetValue(Role)!, TenantsOf(parsed), parsed.GetValue(File)!, parsed.GetValue(Certificate))));
+            .Runs(async (parsed, cancel) =>
+            {
+                var tenants = TenantsOf(parsed);
+                await CheckNumbersAsync(Invocation.Of(parsed), tenants, cancel).ConfigureAwait(false);
+                return Add(parsed.GetValue(Name)!, parsed.GetValue(Role)!, tenants, parsed.GetValue(File)!, parsed.GetValue(Certificate));
+            });
     }
 
     /// <summary>Throws <see cref="CliException"/> if an operator cannot have the name.</summary>
@@ -53,6 +59,30 @@ internal static class OperatorCommand
         return Array.Find(tenants, static tenant => NumberedTenant.Parse(tenant) is null) is { } wrong
             ? throw new CliException($"'{wrong}' is not a tenant's name: {NumberedTenant.Form}", ExitCode.Usage)
             : tenants;
+    }
+
+    /// <summary>A name without a number means the first tenant that had it. Files are also written before a federation runs.</summary>
+    private static async Task CheckNumbersAsync(Invocation run, string[] tenants, CancellationToken cancel)
+    {
+        foreach (var name in tenants.Where(name => TenantId.IsLegal(name) && (run.NamedUrl is not null || run.Profile is not null)))
+        {
+            int? number;
+            try
+            {
+                using var client = run.OpenControl();
+                number = (await client.SendAsync(TenantCalls.Describe(name), cancel).ConfigureAwait(false)).Value.Number;
+            }
+            catch (CliException e)
+            {
+                run.Say($"if a deleted tenant had the name {name}, write the new one's number, as {name}@2. Not checked: {e.Message}");
+                continue;
+            }
+
+            if (number is not null)
+            {
+                throw new CliException($"a deleted tenant had the name {name}: write --tenant {name}@{number}", ExitCode.Usage);
+            }
+        }
     }
 
     private static int Add(string name, string role, string[] tenants, string file, string? certificate)

@@ -137,6 +137,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
         Name = tenant.Id.Name,
         State = tenant.State == TenantState.ReadOnly ? "read-only" : tenant.State.ToString().ToLowerInvariant(),
         Regions = [.. tenant.Regions],
+        Number = tenant.Incarnation > 0 ? tenant.Incarnation + 1 : null,
         Plan = tenant.Plan,
         Clusters = TenantPlacements.Of(ledger.Image, tenant.Id) is { Count: > 0 } clusters
             ? clusters.ToDictionary(static cluster => cluster.Region.Name, static cluster => cluster.Name) : null,

@@ -24,6 +24,9 @@ public sealed record TenantResource
 {
     public required string Name { get; init; }
 
+    /// <summary>2 for the second tenant that has had this name, and so on; absent for the first.</summary>
+    public int? Number { get; init; }
+
     /// <summary>active, read-only or suspended.</summary>
     public required string State { get; init; }
 

@@ -128,6 +128,19 @@ public sealed class OperatorsTests : IDisposable, ILoggerProvider, ILogger
         Assert.StartsWith("vera viewer ", File.ReadAllLines(file)[^1], StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(200, "acme", 2)]
+    [InlineData(200, "acme@2", 0)]
+    [InlineData(403, "acme", 0)]
+    public async Task No_token_is_made_for_a_deleted_tenant_whose_name_is_used_again(int status, string tenant, int code)
+    {
+        const string Second = """{"name":"acme","number":2,"state":"active","regions":[],"credentials":[],"topics":0}""";
+        await using var api = await Fed.ServerAsync(status, "application/json", Second);
+        var file = Path.Combine(_folder, "operators");
+        var run = await Fed.RunAsync("operator", "nina", "--tenant", tenant, "--file", file, "--url", $"{api.Url}");
+        Assert.Equal((code, code == 0, tenant == "acme"), (run.Code, File.Exists(file), run.Errors.Contains("acme@2")));
+    }
+
     [Fact]
     public void A_damaged_file_is_refused_with_its_line()
     {

@@ -24,6 +24,7 @@ public sealed class TransactionRegionsTests
         using var open = Begin(regions.Gateway("us"), "open", "open at the move");
         var moved = await MoveAsync(regions, "topic", "move", Topic, "--to", "eu", "--abort-transactions");
         Assert.Equal("none", moved.GetProperty("loss").GetString());
+        Assert.Equal("aborted the open transactions of open", moved.GetProperty("reason").GetString());
         Assert.ThrowsAny<KafkaException>(() => open.CommitTransaction(Wait.Limit));
 
         using var second = Begin(regions.Gateway("eu"), "second", "committed in eu");

@@ -217,7 +217,8 @@ internal static class TenantMoveCommands
                 // Without a terminal, each tenth and each phase gets a line.
                 var step = bar is not null || move.State is "done" or "cancelled" ? null : Progress().Item1 is { } part ? $"copying: {(int)(part * 10) * 10}%" : move.State;
                 var waits = move is { State: not ("cancelled" or "done"), Problem: { } problem } ? $"fed: the move waits: {problem}" : null;
-                foreach (var line in new[] { step, waits }.OfType<string>().Where(said.Add))
+                var notes = failed > 0 ? [] : Array.ConvertAll(move.Notes ?? [], static note => $"fed: {note}");
+                foreach (var line in new[] { step, waits }.OfType<string>().Concat(notes).Where(said.Add))
                 {
                     bar?.Dispose();
                     Say(parsed, line);

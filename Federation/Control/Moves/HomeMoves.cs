@@ -273,6 +273,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
                 From = report.Home?.Region.Name ?? from ?? done.From,
                 To = to ?? done.To,
                 Cause = last?.Cause,
+                Reason = done.Reason ?? AbortedIds.Describe(last?.Aborted),
                 TookMs = last?.To.Name == (to ?? last?.To.Name) ? last?.TookMs : null,
             };
         }
@@ -291,7 +292,8 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
                 { Phase: MovePhase.Draining } => "draining",
                 _ => "promoting",
             },
-            Reason = move.AwaitedTransaction is { } id ? $"waits for open transactions, first that of {id}" : Progress(topic, replicas),
+            Reason = move.AwaitedTransaction is { } id ? $"waits for open transactions, first that of {id}"
+                : Progress(topic, replicas) ?? AbortedIds.Describe(move.Aborted),
             Cause = move.Cause,
             AtRisk = move.AtRisk?.Ranges.Select(static range => new AtRiskResource(range.Partition, range.From, range.To)).ToArray(),
             SilentMs = move.AtRisk?.SilentMs,

@@ -181,6 +181,7 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         {
             Number = move.Number, Topics = counted?.Topics, Records = counted?.Records, LeftRecords = counted?.LeftRecords,
             HeldMs = move.Phase == TenantMovePhase.Rejoining ? move.HeldMs : null,
+            Notes = AbortedIds.Describe(move.Aborted) is { } aborted ? [aborted] : null,
             Problem = (known.Move is null ? null : progress?.Problem ?? Silence(known, answer)) ?? move.Reason,
         };
     }

@@ -78,10 +78,12 @@ internal sealed class OpenTransaction(DnsEndPoint coordinator, DescribeTransacti
 
     public IEnumerable<string> Topics => state.Topics.Select(static topic => topic.Topic);
 
+    public bool IsOngoing => state is { ErrorCode: 0, TransactionState: "Ongoing" };
+
     /// <summary>Has the coordinator abort it and fence its producer, unless it is ending. The next reading shows the result.</summary>
     public IEnumerable<RegionCall> Abort()
     {
-        if (_isAborted || state is not { ErrorCode: 0, TransactionState: "Ongoing" })
+        if (_isAborted || !IsOngoing)
         {
             yield break;
         }

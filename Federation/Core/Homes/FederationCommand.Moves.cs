@@ -75,6 +75,9 @@ public abstract partial record FederationCommand
     public sealed record AwaitTransaction(string Tenant, string Name, long FencingEpoch, int Round, string? TransactionalId)
         : OfMove(Tenant, Name);
 
+    /// <summary>The old home of a planned move aborts the open transactions of these ids.</summary>
+    public sealed record NoteAborted(string Tenant, string Name, long FencingEpoch, IReadOnlyList<string> Ids) : OfMove(Tenant, Name);
+
     /// <summary>Stores the sequences of topics that move to Apache Kafka. Without topics, it only removes those that have ended.</summary>
     public sealed record NoteSequences(IReadOnlyList<ApacheKafka.TopicSequences> Topics) : FederationCommand;
 

@@ -8,6 +8,7 @@ public abstract partial record FederationRecord
     [JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
     [JsonDerivedType(typeof(MoveBegun), "begun")]
     [JsonDerivedType(typeof(TransactionAwaited), "awaited")]
+    [JsonDerivedType(typeof(TransactionsAborted), "aborted")]
     [JsonDerivedType(typeof(HomeFenced), "fenced")]
     [JsonDerivedType(typeof(HomeMoved), "moved")]
     [JsonDerivedType(typeof(MoveCancelled), "cancelled")]
@@ -46,6 +47,12 @@ public abstract partial record FederationRecord
 
     /// <summary>Sets <see cref="TopicMove.AwaitedTransaction"/>.</summary>
     public sealed record TransactionAwaited(string Tenant, string Name, string? TransactionalId) : OfMove(Tenant, Name);
+
+    /// <summary>Adds to <see cref="TopicMove.Aborted"/>.</summary>
+    public sealed record TransactionsAborted(string Tenant, string Name, IReadOnlyList<string> Ids) : OfMove(Tenant, Name)
+    {
+        internal override bool NeedsSafeDefaults => true;
+    }
 
     /// <summary>The old home accepts no more writes; the new home must first replicate up to these end offsets. After a failover: the new home's start offsets.</summary>
     public sealed record HomeFenced(string Tenant, string Name, IReadOnlyList<long> Ends) : OfMove(Tenant, Name)

@@ -22,7 +22,10 @@ public abstract partial record FederationRecord
         : OfTenantMove(Tenant, Region);
 
     /// <summary>The move knows more about the tenant's topics, groups and producers.</summary>
-    public sealed record TenantMoveNoted(string Tenant, string Region, MoveNotes Notes) : OfTenantMove(Tenant, Region);
+    public sealed record TenantMoveNoted(string Tenant, string Region, MoveNotes Notes) : OfTenantMove(Tenant, Region)
+    {
+        internal override bool NeedsSafeDefaults => Notes.Aborted is not null;
+    }
 
     /// <summary>The move is in another phase. With Rejoining, the tenant is on its new cluster.</summary>
     public sealed record TenantMoveAdvanced(string Tenant, string Region, TenantMovePhase Phase, long AtMs, long ReadPauseMs, string? Reason) : OfTenantMove(Tenant, Region);

@@ -23,6 +23,7 @@ internal static class MoveRules
                 FederationCommand.MoveTopic move => Begin(image, topic, move, now),
                 FederationCommand.CancelMove cancel => Cancel(topic, cancel.Reason),
                 FederationCommand.AwaitTransaction wait => Await(topic, wait),
+                FederationCommand.NoteAborted aborted => Aborted(topic, aborted),
                 FederationCommand.FailOverTopic failover => FailOver(image, topic, failover, now),
                 FederationCommand.SetFailover set => LeaseRules.Decide(image, topic, set, now),
                 FederationCommand.NoteFenced fenced => Fenced(topic, fenced),
@@ -88,11 +89,14 @@ internal static class MoveRules
             Move = new(topic.Home, new(begun.To), MovePhase.Fencing, begun.StartedMs)
             {
                 Transactions = begun.Transactions, AwaitedTransaction = topic.Move?.AwaitedTransaction, Round = topic.Move?.Round ?? 0,
+                Aborted = topic.Move?.Aborted,
             },
             RefusedMove = null,
         },
         FederationRecord.TransactionAwaited awaited when topic.Move is { Phase: MovePhase.Fencing } move =>
             topic with { Move = move with { AwaitedTransaction = awaited.TransactionalId, Round = move.Round + 1 } },
+        FederationRecord.TransactionsAborted aborted when topic.Move is { } move =>
+            topic with { Move = move with { Aborted = AbortedIds.Add(move.Aborted, aborted.Ids) } },
         FederationRecord.HomeFenced fenced when topic.Move is { Phase: MovePhase.Fencing } move =>
             topic with { Move = move with { Phase = MovePhase.Draining, FencedEnds = [.. fenced.Ends] } },
 
@@ -126,6 +130,7 @@ internal static class MoveRules
                 Cause = topic.Move.Cause,
                 FencingEpoch = topic.FencingEpoch,
                 LostBefore = topic.Move.LostBefore,
+                Aborted = topic.Move.Aborted,
             },
             Cuts = topic.Move.IsFailover && topic.Bug != PlantedBug.NoCutAfterFailover ? CutsAfter(topic, StartOf(topic, ended)) : topic.Cuts,
             FormerMirrors =
@@ -233,6 +238,7 @@ internal static class MoveRules
                 LostBefore = lost.RemoveAll(before => (before.Region == home && before.AtRisk is null) || before.Region == (unfinished?.From ?? topic.Home)),
                 Cause = unfinished is null ? moved.Cause : unfinished.Cause,
                 FencedEnds = moved.IsFailover ? [] : topic.Move?.FencedEnds ?? [],
+                Aborted = moved.IsFailover ? null : topic.Move?.Aborted,
             },
             Cuts = (start.IsEmpty ? topic.Cuts : topic.Cuts.Add(new(topic.Home, moved.FencingEpoch, start))).RemoveAll(cut => moved.IsFailover && cut.Region == home),
             EarlierLosses = LossRules.BeforeMove(topic),
@@ -286,6 +292,11 @@ internal static class MoveRules
     private static Decision<FederationRecord, FederationReply> Await(FederatedTopic topic, FederationCommand.AwaitTransaction wait) =>
         topic.Move is { Phase: MovePhase.Fencing } move && (wait.FencingEpoch, wait.Round) == (topic.FencingEpoch, move.Round)
             ? Decided(topic, new FederationRecord.TransactionAwaited(wait.Tenant, wait.Name, wait.TransactionalId))
+            : Unchanged(topic);
+
+    private static Decision<FederationRecord, FederationReply> Aborted(FederatedTopic topic, FederationCommand.NoteAborted note) =>
+        topic.Move is { } move && note.FencingEpoch == topic.FencingEpoch && AbortedIds.AreNew(move.Aborted, note.Ids)
+            ? Decided(topic, new FederationRecord.TransactionsAborted(note.Tenant, note.Name, note.Ids))
             : Unchanged(topic);
 
     private static Decision<FederationRecord, FederationReply> FailOver(

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Kernel.Ids;
 
 namespace Federation.Core.Homes;
@@ -50,11 +51,15 @@ public sealed record TopicMove(RegionId From, RegionId To, MovePhase Phase, long
     /// <summary>How often <see cref="AwaitedTransaction"/> has changed. End offsets from before a change are not final.</summary>
     public int Round { get; init; }
 
+    /// <summary>See <see cref="AbortedIds"/>; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Aborted { get; init; }
+
     /// <summary>Compares the contents of the offset array, which the generated equality would not.</summary>
     public bool Equals(TopicMove? other) =>
         other is not null && (From, To, Phase, StartedMs, IsFailover) == (other.From, other.To, other.Phase, other.StartedMs, other.IsFailover)
         && (Transactions, AwaitedTransaction, Round) == (other.Transactions, other.AwaitedTransaction, other.Round)
-        && FencedEnds.AsSpan().SequenceEqual(other.FencedEnds.AsSpan());
+        && Aborted?.Count == other.Aborted?.Count && FencedEnds.AsSpan().SequenceEqual(other.FencedEnds.AsSpan());
 
     public override int GetHashCode() => (int)(StartedMs ^ (StartedMs >> 32)) * 31 + (int)Phase;
 }
@@ -68,6 +73,10 @@ public sealed record FinishedMove(RegionId From, RegionId To, bool IsFailover, l
 
     /// <summary>The new home's fencing epoch; 0 if an older version recorded the move.</summary>
     public long FencingEpoch { get; init; }
+
+    /// <summary>See <see cref="AbortedIds"/>; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Aborted { get; init; }
 
     /// <summary>See <see cref="TopicMove.LostBefore"/>.</summary>
     public ImmutableArray<LostHome> LostBefore { get; init; } = [];

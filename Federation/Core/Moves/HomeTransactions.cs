@@ -46,7 +46,14 @@ internal sealed class HomeTransactions(RegionMachine machine, TransactionReader 
         yield return new Pause(TransactionReader.Poll, image);
     }
 
-    private static AwaitedTransaction Awaited(OpenTransaction open) => new(QualifiedName.Parse(open.Id).Name, MayWrite: true, open.Abort());
+    public IEnumerable<RegionCall> NoteAborted(IReadOnlyList<string> transactionalIds)
+    {
+        var note = new FederationCommand.NoteAborted(topic.Tenant.Name, topic.Name, topic.FencingEpoch, transactionalIds);
+        return AbortedIds.AreNew(topic.Move!.Aborted, transactionalIds) ? [new Execute(note.About(topic)) { MayFail = true }] : [];
+    }
+
+    private static AwaitedTransaction Awaited(OpenTransaction open) =>
+        new(QualifiedName.Parse(open.Id).Name, MayWrite: true, open.Abort()) { IsOngoing = open.IsOngoing };
 
     /// <summary>The commit log of the topic's bundle, or else the topic itself.</summary>
     private (string Tenant, string Name) UnitOf(FederatedTopic member) =>

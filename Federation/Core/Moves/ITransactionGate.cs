@@ -16,6 +16,9 @@ internal interface ITransactionGate
 
     /// <summary>Opens the gate because of a transaction, or with null, closes it.</summary>
     IEnumerable<RegionCall> Admit(string? transactionalId);
+
+    /// <summary>Tells the ledger which transactions are aborted. The move goes on if that fails, as during an upgrade.</summary>
+    IEnumerable<RegionCall> NoteAborted(IReadOnlyList<string> transactionalIds);
 }
 
 /// <param name="IsLate">The time for them is over.</param>
@@ -23,4 +26,8 @@ internal sealed record TransactionReading(List<AwaitedTransaction> Open, bool Is
 
 /// <param name="MayWrite">False if only its markers are missing.</param>
 /// <param name="Abort">The procedure that aborts it, and fences its producer.</param>
-internal sealed record AwaitedTransaction(string Id, bool MayWrite, IEnumerable<RegionCall> Abort);
+internal sealed record AwaitedTransaction(string Id, bool MayWrite, IEnumerable<RegionCall> Abort)
+{
+    /// <summary>False if it has begun to end, so that <see cref="Abort"/> does nothing.</summary>
+    public bool IsOngoing { get; init; } = MayWrite;
+}

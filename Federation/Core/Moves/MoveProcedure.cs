@@ -58,8 +58,9 @@ internal sealed class MoveProcedure(RegionMachine machine, IMoveUnit unit)
                 var writing = open.Find(static transaction => transaction.MayWrite);
                 if (open.Count > 0 && isLate)
                 {
+                    var ids = AbortedIds.Add(null, open.Where(static one => one.IsOngoing).Select(static one => one.Id));
                     yield return gate.Wait.Aborts
-                        ? new All(open.Select(static transaction => transaction.Abort))
+                        ? new All(open.Select(static transaction => transaction.Abort).Append(gate.NoteAborted(ids)))
                         : All.One(unit.GiveUp(WhyOpen(open[0].Id, open.Count)));
                 }
                 else if (gate.IsOpen != writing is not null)

@@ -96,6 +96,10 @@ public sealed record TenantMove(long Number, string From, string To, ClusterKind
     /// <summary>Before the switch: what to add to <see cref="Arrival.EpochShift"/>.</summary>
     public int EpochShift { get; init; }
 
+    /// <summary>See <see cref="AbortedIds"/>; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Aborted { get; init; }
+
     /// <summary>Whether gateways hold the tenant's writes, and links its mirrors.</summary>
     public bool IsHeld() => Phase is TenantMovePhase.Holding or TenantMovePhase.Switching;
 
@@ -145,6 +149,10 @@ public sealed record BorrowedTopic(IReadOnlyDictionary<string, string> Settings,
 public sealed record MoveNotes(IReadOnlyList<MovedTopic> Topics, IReadOnlyList<string> RemovedTopics, IReadOnlyList<MovedGroup> Groups, IReadOnlyList<MovedId> Ids, int EpochShift)
 {
     internal static readonly MoveNotes None = new([], [], [], [], 0);
+
+    /// <summary>See <see cref="AbortedIds"/>; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Aborted { get; init; }
 
     /// <summary>The topics and groups replace those of the old copy that the move continues, and are not added to the move.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -198,6 +198,7 @@ public static class TenantMoveRules
         Groups = move.Groups.SetItems(notes.Groups.Select(static group => KeyValuePair.Create(group.Name, group.OffsetSum))),
         Ids = move.Ids.SetItems(notes.Ids.Select(static id => KeyValuePair.Create(id.Name, id))),
         EpochShift = notes.EpochShift > 0 ? notes.EpochShift : move.EpochShift,
+        Aborted = notes.Aborted is null ? move.Aborted : AbortedIds.Add(move.Aborted, notes.Aborted),
     };
 
     private static TenantMove Apply(TenantMove move, FederationRecord.TenantMoveAdvanced advanced, long version) => move with

@@ -52,6 +52,19 @@ internal sealed class TenantTransactions(MoveRun run, TimeSpan readPause) : ITra
         yield return All.One(run.ConfirmGateways());
     }
 
+    public IEnumerable<RegionCall> NoteAborted(IReadOnlyList<string> transactionalIds)
+    {
+        List<string> ids = [.. transactionalIds.Select(static id => QualifiedName.Parse(id).Name)];
+        var note = new FederationCommand.AdvanceTenantMove(run.Tenant.Name, run.Machine.Region, run.Move.Step, run.Move.Phase)
+        {
+            Notes = MoveNotes.None with { Aborted = ids },
+        };
+        if (AbortedIds.AreNew(run.Move.Aborted, ids))
+        {
+            yield return new Execute(note) { MayFail = true };
+        }
+    }
+
     private AwaitedTransaction Awaited(TransactionSample id)
     {
         var abort = new InitProducer(id.Id, Math.Max(1, id.TimeoutMs)) { Cluster = run.From, MayFail = true };

@@ -64,7 +64,9 @@ public sealed record MoveResource
     /// </summary>
     public required string State { get; init; }
 
-    /// <summary>What delays the move, or why it was refused. With `?evidence=true`, also who has accepted a loss.</summary>
+    /// <summary>
+    /// What delays the move, why it was refused, or which transactions it has aborted. With `?evidence=true`, also who has accepted a loss.
+    /// </summary>
     public string? Reason { get; init; }
 
     /// <summary>Why control moved the home without an operator's request; absent if there was one.</summary>

@@ -64,7 +64,7 @@ public sealed record TenantMoveResource(string Tenant, string Region, string Fro
     /// <summary>Why the move does not go on, or was cancelled.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>What the operator should know before the move.</summary>
+    /// <summary>What the operator should know before the move; later, which transactions it has aborted.</summary>
     public string[]? Notes { get; init; }
 }
 

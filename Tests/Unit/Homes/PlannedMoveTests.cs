@@ -54,6 +54,8 @@ public sealed class PlannedMoveTests
         Move(seconds: 1, TransactionWait.Aborting);
         Assert.Equal(["demo.other"], _open.Keys);
         Assert.Equal(MovePhase.Draining, _ledger.Orders.Move!.Phase);
+        _ledger.Report([5, 5], Us, Us);
+        Assert.Equal(["job"], _ledger.Orders.LastMove!.Aborted!);
     }
 
     [Theory]

@@ -63,6 +63,18 @@ public sealed class RunningMoveTests(RunningClusters regions) : IClassFixture<Ru
         await regions.OutputAsync("bundle move app --tenant acme --to us");
     }
 
+    [Fact]
+    public async Task A_move_names_the_transactions_that_it_has_aborted()
+    {
+        var config = await regions.NewTenantAsync("stuck", "eu");
+        using var producer = Producer(new(config.ToDictionary()) { TransactionalId = "job" });
+        await Task.Run(() => producer.InitTransactions(Limit));
+        producer.BeginTransaction();
+        await producer.ProduceAsync("events", new() { Value = "open" });
+        var moved = await regions.FedAsync("tenant move stuck --to-cluster eu-2 --watch 0s --abort-transactions");
+        Assert.Contains("aborted the open transactions of job\n", moved.Errors, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("automatic", true)]
     [InlineData("explicit", false)]

@@ -32,7 +32,8 @@ internal static class FileText
     public static StreamReader Reader(Stream stream) => new(stream, Utf8Text.Strict, detectEncodingFromByteOrderMarks: true);
 
     public static CliException Bad(string where, DecoderFallbackException bad, Encoding? encoding = null) => new(
-        $"{where}: byte 0x{Convert.ToHexString(bad.BytesUnknown is { Length: > 0 } bytes ? bytes[..1] : [0])} is not {encoding?.WebName.ToUpperInvariant() ?? "UTF-8"}. "
+        $"{where}: byte 0x{Convert.ToHexString(bad.BytesUnknown is { Length: > 0 } bytes ? bytes[..1] : [0])} "
+        + $"is not {encoding?.WebName.ToUpperInvariant() ?? "UTF-8"}. "
         + "Save the file as UTF-8 (iconv -f ENCODING -t UTF-8; in PowerShell: Set-Content -Encoding utf8)",
         ExitCode.Usage);
 }

@@ -27,7 +27,7 @@ public sealed class SuccessorTenantTests : IAsyncDisposable
 
         _region.SetOperators("nina admin nina acme@2", "fred admin fred acme@3");
         await (await _region.PassAsync("nina")).WriteAsync("orders", "new");
-        Assert.Equal(2, (await _region.As("nina").GetAsync("/v1/tenants/acme")).Json.GetProperty("number").GetInt32());
+        Assert.Equal(2, (int?)(await _region.As("nina").GetAsync("/v1/tenants/acme")).Json["number"]);
         Assert.Equal(401, (await _region.As("fred").GetAsync("/v1/topics")).Status);
     }
 

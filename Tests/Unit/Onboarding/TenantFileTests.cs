@@ -135,11 +135,15 @@ public sealed class TenantFileTests
         "f:6: the line begins with a tab")]
     [InlineData("tenant: acme\nregions: [eu,\n  us]\ntopics:\n\torders: {}\n", "f:5: the line begins with a tab")]
     [InlineData("tenant:\u00A0acme\nplan: small\n", "f:1: a non-breaking space")]
-    [InlineData("```yaml\ntenant: acme\n```\n", "f:1: the line is a code fence")]
     public void A_mistake_has_its_line_and_the_fix(string text, string says)
     {
         var (tenants, mistakes) = TenantFile.ParseText("f", text);
         Assert.Empty(tenants);
         Assert.StartsWith(says, Assert.Single(mistakes).ToString(), StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void Both_lines_of_a_code_fence_are_named() => Assert.Equal(
+        ["f:1: the line is a code fence of Markdown; remove it", "f:3: the line is a code fence of Markdown; remove it"],
+        TenantFile.ParseText("f", "```yaml\ntenant: acme\n```\n").Mistakes.Select(static mistake => $"{mistake}"));
 }

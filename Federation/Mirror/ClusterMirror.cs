@@ -79,7 +79,7 @@ public sealed class ClusterMirror : IAsyncDisposable
             SecureConnections = connections.Connect,
             Clock = options.Clock,
             Logger = options.Logger,
-            Settings = options.Settings with { NotesCopies = false, Compresses = false },
+            Settings = options.Settings with { NotesCopies = false, ChecksSchemas = false, Compresses = false },
         };
         var service = new LinkService(sending, others: null);
         var server = await LinkServer.StartAsync(sending, service, processes: null, cancel).ConfigureAwait(false);

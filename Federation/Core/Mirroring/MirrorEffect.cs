@@ -57,6 +57,12 @@ public abstract record MirrorEffect
         public bool CoversLastOffset { get; init; }
     }
 
+    /// <summary>Ask the source again which schemas a topic's records need.</summary>
+    internal sealed record SendSchemaCheck(uint Handle) : MirrorEffect;
+
+    /// <summary>Ask the local cluster where a schema log ends; then <see cref="MirrorInput.SchemaEndRead"/>.</summary>
+    internal sealed record ReadSchemaEnd(string Name, long Attempt) : MirrorEffect;
+
     /// <summary>Complete a range's <see cref="MirrorInput.ReadAsked"/>.</summary>
     internal sealed record AnswerRead(LogCopies.LogRange Range, byte[]? Batches) : MirrorEffect;
 

@@ -42,7 +42,16 @@ public abstract record MirrorInput
     {
         /// <summary>Later messages may have overtaken it, so its news about the source may be out of date.</summary>
         internal bool IsLate { get; init; }
+
+        /// <inheritdoc cref="SourceEffect.SendBatches.SchemaCheck"/>
+        internal long SchemaCheck { get; init; }
     }
+
+    /// <summary>The source says which schemas its pushes up to a check need.</summary>
+    internal sealed record SchemasNeeded(int Stream, string Log, long Check, SchemaNeed Need) : MirrorInput;
+
+    /// <summary>The local cluster said where a schema log ends, or the error says why not.</summary>
+    internal sealed record SchemaEndRead(string Log, long Attempt, long End, string? Error) : MirrorInput;
 
     /// <summary>The source lives; some committed ends moved.</summary>
     public sealed record HeartbeatReceived(int Stream, long SourceMs, ImmutableArray<SourceEnd> Ends) : MirrorInput;

@@ -123,6 +123,7 @@ public sealed partial class MirrorMachine
         }
 
         topic.IsCopyMissing = false;
+        _schemas.ForgetEnd(topic.SchemaLog);
         if (topic.IsStandstillTold)
         {
             outbox.Add(new MirrorEffect.Log($"the mirror of {topic.Name} from {source} has resumed", IsTrouble: false));
@@ -150,7 +151,7 @@ public sealed partial class MirrorMachine
         var ends = opened.Partitions.ToDictionary(static end => end.Partition);
         var positions = ImmutableArray.CreateBuilder<ResumeAt>();
         var leaderless = new List<MirroredPartition>();
-        foreach (var partition in topic.Own.Where(static p => p.Phase != CopyPhase.Following))
+        foreach (var partition in topic.Own.Where(static p => p.IsRetried))
         {
             if (partition.RetryAt > now.Monotonic)
             {
@@ -220,7 +221,7 @@ public sealed partial class MirrorMachine
                 outbox.Add(new MirrorEffect.SendResume(push.Handle, [new(partition.Index, partition.AskedFrom, ++partition.Session)]));
                 break;
             case PushVerdict.Append:
-                partition.Waiting.Enqueue(push.Payload);
+                partition.Waiting.Enqueue(push);
                 StartAppend(partition, outbox);
                 break;
             case PushVerdict.Drop:
@@ -265,14 +266,21 @@ public sealed partial class MirrorMachine
             return;
         }
 
+        if (partition.Waiting.TryPeek(out var first) && !_schemas.Admits(partition, first.SchemaCheck))
+        {
+            return;
+        }
+
         var topic = partition.Topic;
         var payloads = ImmutableArray.CreateBuilder<BatchPayload>();
         partition.AppendingBytes = 0;
         partition.AppendingTo = -1;
         partition.IsProbed = false;
-        while (partition.Waiting.TryPeek(out var next) && (payloads.Count == 0 || partition.AppendingBytes + next.Bytes.Length <= settings.MaxAppendBytes))
+        while (partition.Waiting.TryPeek(out var push) && _schemas.Admits(partition, push.SchemaCheck)
+            && (payloads.Count == 0 || partition.AppendingBytes + push.Payload.Bytes.Length <= settings.MaxAppendBytes))
         {
-            payloads.Add(partition.Waiting.Dequeue());
+            var next = partition.Waiting.Dequeue().Payload;
+            payloads.Add(next);
             partition.AppendingBytes += next.Bytes.Length;
             partition.AppendingTo = next.Range.NextOffset;
             partition.AppendingTimestamp = Math.Max(partition.AppendingTimestamp, next.Range.MaxTimestamp);

@@ -100,6 +100,35 @@ public sealed partial class MirrorMachine
         outbox.Add(new MirrorEffect.SendPause(partition.Topic.Handle, [partition.Index]));
     }
 
+    private void CarryOut(SchemaVerdict verdict, Now now, Outbox<MirrorEffect> outbox)
+    {
+        foreach (var partition in verdict.Partitions)
+        {
+            var isHeld = partition.Phase == CopyPhase.Held;
+            if (verdict.WhyHeld is not { } why)
+            {
+                if (isHeld)
+                {
+                    partition.Phase = CopyPhase.Unopened;
+                    WakeAt(partition.RetryAt = now.Monotonic);
+                }
+                else if (partition.Waiting.Count > 0)
+                {
+                    StartAppend(partition, outbox);
+                }
+            }
+            else if (isHeld)
+            {
+                partition.Error = why;
+            }
+            else
+            {
+                FailPartition(partition, why, isFinal: false, now, outbox);
+                partition.Phase = CopyPhase.Held;
+            }
+        }
+    }
+
     private void Reopen(MirroredPartition partition, Now now, Outbox<MirrorEffect> outbox)
     {
         DropWaiting(partition, now, outbox);
@@ -147,7 +176,7 @@ public sealed partial class MirrorMachine
         foreach (var topic in _topics.Values.Where(t => t.Phase == TopicPhase.Described))
         {
             var isDue = false;
-            foreach (var partition in topic.Own.Where(p => p.Phase != CopyPhase.Following))
+            foreach (var partition in topic.Own.Where(static p => p.IsRetried))
             {
                 isDue |= partition.RetryAt <= now.Monotonic;
                 if (partition.RetryAt > now.Monotonic)
@@ -180,6 +209,7 @@ public sealed partial class MirrorMachine
         {
             // After the next connection, heartbeats come before the source says where this log ends.
             partition.StalledSince ??= isStreamLost ? _sourceClockAt : now.Monotonic;
+            partition.Error = partition.Phase == CopyPhase.Held ? null : partition.Error;
             partition.Phase = partition.Phase == CopyPhase.Failed ? CopyPhase.Failed : CopyPhase.Unopened;
             foreach (var payload in partition.TakeWaiting())
             {

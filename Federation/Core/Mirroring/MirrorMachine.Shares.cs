@@ -63,6 +63,7 @@ public sealed partial class MirrorMachine
         {
             DropWaiting(partition, now, outbox);
             Owe(partition.AppendAttempt != 0 && partition.AppendStream == _stream ? partition.AppendingBytes : 0, now, outbox);
+            partition.Phase = CopyPhase.Unopened;
             topic.Partitions[partition.Index] = new(topic, partition.Index) { Session = partition.Session };
         }
 

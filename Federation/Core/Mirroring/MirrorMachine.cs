@@ -25,6 +25,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
     private readonly Dictionary<uint, MirroredTopic> _byHandle = [];
     private readonly List<MirroredPartition> _ackDue = [];
     private readonly IdleProbes _probes = new(settings.CheckInterval);
+    private readonly SchemaGate _schemas = new(region);
     private LinkPhase _link;
     private int _stream;
     private int _linkFailures;
@@ -60,7 +61,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
                 LinkPhase.Open => _heardAt + settings.SilenceLimit,
                 _ => (Instant?)null,
             };
-            return Earliest(due, _link == LinkPhase.Open ? Earliest(_ackAt, _retryAt) : null);
+            return Earliest(due, _link == LinkPhase.Open ? Earliest(Earliest(_ackAt, _retryAt), _schemas.Deadline) : null);
         }
     }
 
@@ -76,6 +77,12 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
                 break;
             case MirrorInput.HeartbeatReceived heartbeat when IsCurrent(heartbeat.Stream):
                 OnHeartbeat(heartbeat, now, outbox);
+                break;
+            case MirrorInput.SchemasNeeded needed when IsCurrent(needed.Stream):
+                CarryOut(_schemas.OnNeed(needed, _followed.Image, now.Monotonic, outbox), now, outbox);
+                break;
+            case MirrorInput.SchemaEndRead read:
+                CarryOut(_schemas.OnRead(read, _followed.Image, now.Monotonic), now, outbox);
                 break;
             case MirrorInput.DeadlineReached:
                 OnDeadline(now, outbox);
@@ -144,6 +151,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
         _linkError = null;
         _heardAt = now.Monotonic;
         _owedCredits = 0;
+        _schemas.Clear();
         outbox.Add(new MirrorEffect.SendCredits(settings.WindowBytes));
         AskForTopics(_topics.Values, now, outbox);
     }
@@ -196,6 +204,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
                     Retry(now, outbox);
                 }
 
+                _schemas.OnDeadline(_followed.Image, now.Monotonic, outbox);
                 break;
         }
     }

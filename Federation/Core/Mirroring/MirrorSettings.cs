@@ -89,6 +89,9 @@ public sealed record MirrorSettings
     /// <summary>Whether the source's brokers learn how far the mirrors are, for rpo.max. A mirror in the same region must not count for that.</summary>
     public bool NotesCopies { get; init; } = true;
 
+    /// <summary>Whether records wait for their schemas. Clients use a copy in the same region only when it is complete.</summary>
+    internal bool ChecksSchemas { get; init; } = true;
+
     /// <summary>How often idle mirrors are checked for lost records, and on Apache Kafka for those of other writers.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(15);
 

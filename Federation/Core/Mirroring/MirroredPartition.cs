@@ -32,6 +32,9 @@ internal enum CopyPhase
     /// <summary>Pushes come and are appended.</summary>
     Following,
 
+    /// <summary>Its region lacks schemas. It is opened again when the <see cref="SchemaGate"/> says so.</summary>
+    Held,
+
     /// <summary>Only a person can mend it; it is looked at again after <see cref="MirrorSettings.FailedRetry"/>.</summary>
     Failed,
 }
@@ -50,6 +53,9 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     public int Index => index;
 
     public CopyPhase Phase { get; set; }
+
+    /// <summary>It is opened at <see cref="RetryAt"/>.</summary>
+    public bool IsRetried => Phase is CopyPhase.Unopened or CopyPhase.Failed;
 
     /// <summary>For people; null when nothing is wrong.</summary>
     public string? Error { get; set; }
@@ -92,8 +98,8 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     public long SourceEnd { get; private set; } = -1;
     public long SourceStart { get; private set; } = -1;
 
-    /// <summary>Accepted batches that wait for the append under way.</summary>
-    public Queue<BatchPayload> Waiting { get; } = new();
+    /// <summary>Accepted batches that wait for the append under way, or for their schemas.</summary>
+    public Queue<MirrorInput.BatchesPushed> Waiting { get; } = new();
 
     /// <summary>Attempt of the append under way, 0 for none.</summary>
     public int AppendAttempt { get; set; }
@@ -268,9 +274,9 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     /// <summary>Empties <see cref="Waiting"/>, the first first.</summary>
     public IEnumerable<BatchPayload> TakeWaiting()
     {
-        while (Waiting.TryDequeue(out var payload))
+        while (Waiting.TryDequeue(out var push))
         {
-            yield return payload;
+            yield return push.Payload;
         }
     }
 

@@ -25,6 +25,9 @@ internal sealed class MirroredTopic(FederatedTopic target)
 
     public string Name => Target.ClusterName;
 
+    /// <inheritdoc cref="SourceTopic.SchemaLog"/>
+    public string SchemaLog { get; } = Kernel.Ids.QualifiedName.Of(target.Tenant, FederatedTopic.SchemaLogName);
+
     public TopicPhase Phase { get; set; }
 
     /// <summary>Its number on the present stream; 0 for none.</summary>

@@ -45,7 +45,16 @@ public abstract record SourceEffect
 
         /// <summary>On the main connection: it follows so many bytes of the lanes.</summary>
         internal long AfterLanes { get; init; }
+
+        /// <summary>From <see cref="SchemaChecks.Ask"/>; 0 if the records need no schemas.</summary>
+        internal long SchemaCheck { get; init; }
     }
+
+    /// <summary>Ask the cluster where a schema log ends; then <see cref="SourceInput.SchemaEndRead"/>.</summary>
+    internal sealed record ReadSchemaEnd(string Name, long Check) : SourceEffect;
+
+    /// <summary>Tell the destination the result of a check of a schema log.</summary>
+    internal sealed record SendSchemaNeed(string Name, long Check, SchemaNeed Need) : SourceEffect;
 
     /// <summary>Say that the source lives, and where ends moved.</summary>
     public sealed record SendHeartbeat(ImmutableArray<SourceEnd> Ends) : SourceEffect;

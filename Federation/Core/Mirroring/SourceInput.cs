@@ -42,6 +42,12 @@ public abstract record SourceInput
     /// <summary>So many bytes have arrived on the lanes, without a gap.</summary>
     internal sealed record LanesReceived(long Position) : SourceInput;
 
+    /// <summary>The destination asks again which schemas a topic's records need.</summary>
+    internal sealed record SchemaCheckAsked(uint Handle) : SourceInput;
+
+    /// <summary>The cluster said where a schema log ends, or the error says why not.</summary>
+    internal sealed record SchemaEndRead(string Log, long Check, long End, string? Error) : SourceInput;
+
     /// <summary>The destination has made copies durable.</summary>
     public sealed record EndsAcked(ImmutableArray<AckedEnd> Ends) : SourceInput;
 

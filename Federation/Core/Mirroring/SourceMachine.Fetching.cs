@@ -254,6 +254,7 @@ public sealed partial class SourceMachine
             topic.Handle, partition.Index, partition.Session, partition.PushedTo, partition.HighWatermark, partition.LogStart, payload)
         {
             Tenant = topic.Tenant,
+            SchemaCheck = MayNeedSchemas(topic) ? _schemas.Ask(topic.SchemaLog) : 0,
             AfterLanes = partition.LanesEnd,
             LanePosition = _flow.Push(partition, range.WholeBytes, path, _now),
         };
@@ -264,6 +265,9 @@ public sealed partial class SourceMachine
         PushedBytes += range.WholeBytes;
         return push;
     }
+
+    private bool MayNeedSchemas(SourceTopic topic) => settings.ChecksSchemas && !Route.ReadsRanges && topic.Name != topic.SchemaLog
+        && _image.Topics.GetValueOrDefault(topic.SchemaLog)?.IsIn(region) == true;
 
     /// <summary>Decides who reads a partition next, after its position has moved.</summary>
     private void Continue(SourceBroker broker, SourcePartition partition)

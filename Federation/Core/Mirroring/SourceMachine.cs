@@ -22,6 +22,7 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
     private readonly HashSet<string> _unresolved = new(StringComparer.Ordinal);
     private readonly List<SourcePartition> _endsDue = [];
     private readonly LinkFlow _flow = new();
+    private readonly SchemaChecks _schemas = new(region);
     private IReadOnlyDictionary<(string Topic, int Partition), SourceProgress> _earlier = ImmutableDictionary<(string, int), SourceProgress>.Empty;
     private FederationImage _image = image;
     private Instant _now;
@@ -115,6 +116,12 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
             case SourceInput.BoundsFound found:
                 OnBounds(found, now, outbox);
                 break;
+            case SourceInput.SchemaCheckAsked asked when _topics.TryGetValue(asked.Handle, out var topic):
+                _schemas.Ask(topic.SchemaLog);
+                break;
+            case SourceInput.SchemaEndRead read:
+                _schemas.Finish(read, _image, outbox);
+                break;
             case SourceInput.EarlierStream before:
                 _earlier = before.Progress;
                 break;
@@ -134,6 +141,7 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
         GiveUpLateFetches(now, outbox);
         Resolve(now, outbox);
         StartFetches(now, outbox);
+        _schemas.Start(outbox);
         TellStalls(outbox);
         TellCopies(outbox);
         Beat(now, outbox);

@@ -13,6 +13,9 @@ internal sealed class SourceTopic(uint handle, string name, long fencingEpoch)
     /// <summary>Whose topic it is.</summary>
     public string Tenant { get; } = Kernel.Ids.QualifiedName.Parse(name).Tenant;
 
+    /// <summary>The name that its tenant's schema log has, or would have.</summary>
+    public string SchemaLog => field ??= Kernel.Ids.QualifiedName.Of(Tenant, Homes.FederatedTopic.SchemaLogName);
+
     /// <summary>Empty before the cluster said it.</summary>
     public Guid Id { get; set; }
 

@@ -56,6 +56,7 @@ internal sealed class LinkArrivals(int stream, Action<MirrorInput> post) : IDisp
             batches.ClockMs, payload)
         {
             IsLate = isLate,
+            SchemaCheck = batches.SchemaCheck,
         };
     }
 
@@ -81,6 +82,10 @@ internal sealed class LinkArrivals(int stream, Action<MirrorInput> post) : IDisp
                 return new MirrorInput.SourceRefused(
                     stream, error.Handle, error.Partition, (ErrorCode)(short)error.Code, error.Text,
                     TimeSpan.FromMilliseconds(Math.Min(error.StalledMs, int.MaxValue)));
+            case FromSource.BodyOneofCase.SchemasNeeded:
+                var needed = message.SchemasNeeded;
+                return new MirrorInput.SchemasNeeded(
+                    stream, needed.Log, needed.Check, new(needed.End, needed.Failover, needed.Error.Length > 0 ? needed.Error : null));
             default:
                 // For the stream itself. Or a later version's message, which it may send only where leaving it out does no harm.
                 return null;

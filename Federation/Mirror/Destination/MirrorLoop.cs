@@ -20,6 +20,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private readonly MirrorMachine _machine;
     private readonly ReactorLoop<MirrorInput, MirrorEffect> _loop;
     private readonly MirrorDestination _copies;
+    private readonly SchemaLogEnds _schemas;
     private readonly Action<MirrorLoop> _failed;
     private readonly RouteStreams _streams;
     private (LinkLayout Layout, MirrorInput.ImageChanged Input)? _followed;
@@ -33,6 +34,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
         _loop = new(_machine, options.Clock, new MirrorInput.DeadlineReached(), Perform, Drop, Fail);
         _loop.Stepped += stepped;
         _copies = new(options, $"federation-mirror-{source}", _loop.Post, Fail);
+        _schemas = new(options.Cluster, $"federation-mirror-{source}");
         var transactions = new TransactionSupport(options.Cluster, $"federation-mirror-{source}", options.Clock);
         _streams = new(options, route, transactions, _loop.Post);
     }
@@ -74,6 +76,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     {
         _loop.Dispose();
         await _copies.DisposeAsync().ConfigureAwait(false);
+        await _schemas.DisposeAsync().ConfigureAwait(false);
         _streams.Dispose();
     }
 
@@ -87,6 +90,9 @@ internal sealed class MirrorLoop : IAsyncDisposable
             case MirrorEffect.OpenCopy open:
                 _ = _copies.OpenAsync(_options.Adjust?.Invoke(open) ?? open);
                 break;
+            case MirrorEffect.ReadSchemaEnd read:
+                _ = ReadSchemaEndAsync(read);
+                break;
             case MirrorEffect.Log log:
                 _options.Logger.Log(log.IsTrouble ? LogLevel.Warning : LogLevel.Information, "{Text}", log.Text);
                 break;
@@ -94,6 +100,12 @@ internal sealed class MirrorLoop : IAsyncDisposable
                 _streams.Perform(effect);
                 break;
         }
+    }
+
+    private async Task ReadSchemaEndAsync(MirrorEffect.ReadSchemaEnd read)
+    {
+        var (end, error) = await _schemas.ReadAsync(read.Name).ConfigureAwait(false);
+        _loop.Post(new MirrorInput.SchemaEndRead(read.Name, read.Attempt, end, error));
     }
 
     private static void Drop(MirrorInput input)

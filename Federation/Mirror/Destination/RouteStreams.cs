@@ -74,6 +74,9 @@ internal sealed class RouteStreams(MirrorOptions options, LinkRoute route, Trans
                 partitions.Partitions.AddRange(pause.Partitions.Select(p => (uint)p));
                 _stream?.Send(new() { Pause = partitions });
                 break;
+            case MirrorEffect.SendSchemaCheck check:
+                _stream?.Send(new() { CheckSchemas = new() { Handle = check.Handle } });
+                break;
             case MirrorEffect.OpenStream open:
                 // Without the lock, Dispose could miss a stream that is being opened.
                 lock (_gate)

@@ -139,6 +139,9 @@ internal sealed class SourceMessage
                 case Batches.AfterFieldNumber:
                     batches.After = (long)value;
                     break;
+                case Batches.SchemaCheckFieldNumber:
+                    batches.SchemaCheck = (long)value;
+                    break;
             }
         }
 

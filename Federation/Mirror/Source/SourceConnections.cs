@@ -42,6 +42,7 @@ internal sealed class SourceConnections(MirrorOptions options, Hello agreed) : I
                 LogStart = push.LogStart,
                 ClockMs = options.Clock.WallMs,
                 Continues = piece.Continues,
+                SchemaCheck = push.SchemaCheck,
 
                 // Copied when the message is written, before the payload is released.
                 Records = UnsafeByteOperations.UnsafeWrap(piece.Bytes),

@@ -24,6 +24,7 @@ internal sealed class SourceLoop : IAsyncDisposable
     private readonly SourceMachine _machine;
     private readonly ReactorLoop<SourceInput, SourceEffect> _loop;
     private readonly SourceCluster _cluster;
+    private readonly SchemaLogEnds _schemas;
     private readonly SourceConnections _connections;
     private readonly CancellationTokenSource _end = new();
 
@@ -35,6 +36,7 @@ internal sealed class SourceLoop : IAsyncDisposable
         (_options, _connections) = (options, new(options, agreed));
         _cluster = new(
             options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions);
+        _schemas = new(options.Cluster, $"federation-link-{destination}");
         _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image)
         {
             Route = route,
@@ -124,6 +126,7 @@ internal sealed class SourceLoop : IAsyncDisposable
         _loop.Dispose();
         _connections.Dispose();
         await _cluster.DisposeAsync().ConfigureAwait(false);
+        await _schemas.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task EndWithAsync(Task connection)
@@ -142,6 +145,7 @@ internal sealed class SourceLoop : IAsyncDisposable
         FromDestination.BodyOneofCase.Credits => new SourceInput.CreditsGranted((long)Math.Min(message.Credits.Bytes, int.MaxValue)),
         FromDestination.BodyOneofCase.Ack => new SourceInput.EndsAcked([.. message.Ack.Ends.Select(e => new AckedEnd(e.Handle, (int)e.Partition, e.Offset))]),
         FromDestination.BodyOneofCase.Receipt => new SourceInput.LanesReceived(message.Receipt.Position),
+        FromDestination.BodyOneofCase.CheckSchemas => new SourceInput.SchemaCheckAsked(message.CheckSchemas.Handle),
         _ => null,
     };
 
@@ -180,6 +184,12 @@ internal sealed class SourceLoop : IAsyncDisposable
             case SourceEffect.FindBounds ask:
                 _ = PostAsync(_cluster.FindBoundsAsync(ask));
                 break;
+            case SourceEffect.ReadSchemaEnd read:
+                _ = ReadSchemaEndAsync(read);
+                break;
+            case SourceEffect.SendSchemaNeed(var name, var check, var (end, failover, error)):
+                Send(new() { SchemasNeeded = new() { Log = name, Check = check, End = end, Failover = failover, Error = error ?? "" } });
+                break;
             case SourceEffect.SendTopic topic:
                 var info = new TopicInfo
                 {
@@ -212,6 +222,12 @@ internal sealed class SourceLoop : IAsyncDisposable
     private void Send(FromSource message) => _connections.Send(message);
 
     private async Task PostAsync(Task<SourceInput> answer) => _loop.Post(await answer.ConfigureAwait(false));
+
+    private async Task ReadSchemaEndAsync(SourceEffect.ReadSchemaEnd read)
+    {
+        var (end, error) = await _schemas.ReadAsync(read.Name).ConfigureAwait(false);
+        _loop.Post(new SourceInput.SchemaEndRead(read.Name, read.Check, end, error));
+    }
 
     private static void Drop(SourceInput input)
     {

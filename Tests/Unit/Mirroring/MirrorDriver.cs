@@ -91,6 +91,12 @@ internal sealed class MirrorDriver
         return Step(new MirrorInput.ImageChanged(Image));
     }
 
+    public MirrorDriver DeclareSchemas(string home)
+    {
+        var log = new FederatedTopic(new("demo"), FederatedTopic.SchemaLogName, 1, new(home), [new("eu"), new("us")], 1, Configs);
+        return Step(new MirrorInput.ImageChanged(Image = Image.WithTopic(log)));
+    }
+
     public MirrorDriver Remove()
     {
         Image = Image with { Topics = Image.Topics.Clear() };

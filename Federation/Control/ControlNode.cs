@@ -296,6 +296,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
             {
                 return refusal;
             }
+
+            if (!isDryRun)
+            {
+                // Links let records wait only for a mirror of the schemas that the ledger has.
+                string[] regions = [wanted.Home.Name, .. wanted.Mirrors.Select(static mirror => mirror.Name)];
+                await Mirrors.AddSchemasAsync(wanted.Tenant.Name, wanted.Name, regions, cancel).ConfigureAwait(false);
+            }
         }
 
         var reply = isDryRun ? Preview(command) : await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);

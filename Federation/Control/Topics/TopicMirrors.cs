@@ -25,7 +25,7 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger, Fun
             return refused;
         }
 
-        var schemas = name == FederatedTopic.SchemaLogName ? null : await AddSchemasAsync(tenant, regions, cancel).ConfigureAwait(false);
+        var schemas = await AddSchemasAsync(tenant, name, regions, cancel).ConfigureAwait(false);
         var topics = new Dictionary<string, FederatedTopic>(StringComparer.Ordinal);
         foreach (var add in commands)
         {
@@ -56,9 +56,9 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger, Fun
     /// Mirrors the tenant's schemas before its records. Returns their log with only the new mirrors; null if there are none. A region that
     /// cannot have them reports that itself (<see cref="SchemaMirrors"/>).
     /// </summary>
-    private async Task<FederatedTopic?> AddSchemasAsync(string tenant, IReadOnlyList<string> regions, CancellationToken cancel)
+    internal async Task<FederatedTopic?> AddSchemasAsync(string tenant, string name, IReadOnlyList<string> regions, CancellationToken cancel)
     {
-        if (ledger.Image.Topics.GetValueOrDefault(SchemaLogs.ClusterTopicOf(tenant)) is not { } log)
+        if (ledger.Image.Topics.GetValueOrDefault(SchemaLogs.ClusterTopicOf(tenant)) is not { } log || name == log.Name)
         {
             return null;
         }
@@ -67,7 +67,8 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger, Fun
         foreach (var region in addresses().Where(one => one.Registry is not null && regions.Contains(one.Region.Name)))
         {
             var add = new FederationCommand.AddMirror(tenant, log.Name, region.Region.Name);
-            if (SchemaCoverage.MayGet(ledger.Image, log, region.Region) && await WhyRefusedAsync(add, cancel).ConfigureAwait(false) is null
+            if (SchemaCoverage.MayGet(ledger.Image, log, region.Region)
+                && await control.WhyNotMirroredAsync(log with { Mirrors = [region.Region] }, cancel).ConfigureAwait(false) is null
                 && await ledger.ExecuteAsync(add, cancel).ConfigureAwait(false) is { Error: FederationError.None })
             {
                 added.Add(region.Region);

@@ -44,6 +44,22 @@ public sealed class SchemaMirrorsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_new_topic_comes_after_the_mirrors_of_its_schemas()
+    {
+        Create("acme", "_schemas");
+        var options = new ControlOptions
+        {
+            Regions = () => [new(Eu), new(Us) { Registry = new("http://us:8081") }],
+            PeerOf = static region => new FakeRegion(region.Name),
+            Clock = Clock.System,
+        };
+        var create = new FederationCommand.CreateTopic("acme", "orders", 1, "eu", ["us"], new Dictionary<string, string>());
+        _ = new ControlNode(options, _ledger).CreateTopicAsync(create, adopt: false, _stop.Token);
+        await Wait.UntilAsync(() => _ledger.Image.Topics.ContainsKey("acme.orders"));
+        Assert.True(IsInUs("acme"));
+    }
+
+    [Fact]
     public async Task A_region_that_cannot_have_the_schemas_of_its_records_says_so()
     {
         Create("acme", "_schemas");

@@ -33,10 +33,15 @@ internal sealed class SchemaLogEnds(ClusterAddress cluster, string clientId) : I
         if (await _client.LeaderAsync(log, 0, CancellationToken.None).ConfigureAwait(false) is not { } leader)
         {
             var found = await _client.MetadataAsync([log], CancellationToken.None).ConfigureAwait(false);
-            return found.Topics is [{ ErrorCode: (short)ErrorCode.UnknownTopicOrPartition }] ? 0 : throw new IOException("it has no leader");
+            var isMissing = found.Topics is [{ ErrorCode: (short)ErrorCode.UnknownTopicOrPartition }];
+            return isMissing ? 0 : throw new IOException("it has no leader");
         }
 
-        var request = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = log, Partitions = [new() { Timestamp = Latest }] }] };
+        var request = new ListOffsetsRequest
+        {
+            ReplicaId = -1,
+            Topics = [new() { Name = log, Partitions = [new() { Timestamp = Latest }] }],
+        };
         using var reply = await _client.To(leader).CallAsync<ListOffsetsRequest, ListOffsetsResponse>(request).ConfigureAwait(false);
         var partition = reply.Message.Topics.SelectMany(static topic => topic.Partitions).FirstOrDefault();
         return partition is { ErrorCode: 0, Offset: >= 0 }

@@ -10,7 +10,7 @@ namespace Federation.Core.Mirroring;
 /// </summary>
 internal sealed class SchemaGate(RegionId region)
 {
-    /// <summary>Batches that wait use up the credits that all tenants share, and that the schemas need too. So they wait no longer.</summary>
+    /// <summary>How long batches may wait. They use up the credits that other tenants, and the schemas, need too.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(5);

@@ -14,9 +14,9 @@ public sealed class SchemaGateTests
     public void Pushes_share_a_check_that_begins_after_them()
     {
         var (checks, outbox) = (new SchemaChecks(new("eu")), new Outbox<SourceEffect>());
-        Assert.Equal([1, 1], [checks.Ask(Log), checks.Ask(Log)]);
+        Assert.Equal((1L, 1L), (checks.Ask(Log), checks.Ask(Log)));
         checks.Start(outbox);
-        Assert.Equal([2, 2], [checks.Ask(Log), checks.Ask(Log)]);
+        Assert.Equal((2L, 2L), (checks.Ask(Log), checks.Ask(Log)));
         checks.Start(outbox);
         Assert.Single(outbox.Effects);
         foreach (var check in new[] { 1, 2 })
@@ -25,7 +25,7 @@ public sealed class SchemaGateTests
             checks.Start(outbox);
         }
 
-        Assert.Equal([1, 2], outbox.Effects.OfType<SourceEffect.ReadSchemaEnd>().Select(static read => read.Check));
+        Assert.Equal([1L, 2L], outbox.Effects.OfType<SourceEffect.ReadSchemaEnd>().Select(static read => read.Check));
     }
 
     [Fact]
@@ -92,13 +92,15 @@ public sealed class SchemaGateTests
     }
 
     private void Push(long offset, long check) => _mirror.Step(new MirrorInput.BatchesPushed(
-        _mirror.Stream, _mirror.Handle, 0, _mirror.Session, offset, offset + 1, 0, _mirror.Now.WallMs, MirrorDriver.Payload(offset, offset + 1))
+        _mirror.Stream, _mirror.Handle, 0, _mirror.Session, offset, offset + 1, 0, _mirror.Now.WallMs,
+        MirrorDriver.Payload(offset, offset + 1))
     {
         SchemaCheck = check,
     });
 
-    private void Need(long check, long end) => _mirror.Step(new MirrorInput.SchemasNeeded(_mirror.Stream, Log, check, new(end, Failover: 0)));
+    private void Need(long check, long end) =>
+        _mirror.Step(new MirrorInput.SchemasNeeded(_mirror.Stream, Log, check, new(end, Failover: 0)));
 
-    private void Read(long end) =>
-        _mirror.Step(new MirrorInput.SchemaEndRead(Log, _mirror.Effects.OfType<MirrorEffect.ReadSchemaEnd>().Last().Attempt, end, Error: null));
+    private void Read(long end) => _mirror.Step(
+        new MirrorInput.SchemaEndRead(Log, _mirror.Effects.OfType<MirrorEffect.ReadSchemaEnd>().Last().Attempt, end, Error: null));
 }

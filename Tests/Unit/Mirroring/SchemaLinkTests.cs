@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Kernel.Ids;
 
 namespace Tests.Unit.Mirroring;
 
@@ -44,9 +45,10 @@ public sealed class SchemaLinkTests : IAsyncLifetime
         await WriteAsync(_ap, Log);
         await _eu.StatusAsync(static all => all.Any(static one => one is { Topic: Log, Region: "eu", CopyLogEnd: 1 }), _limit.Token);
         await WriteAsync(_eu, Orders);
-        var held = await InUsAsync(Orders, static orders => orders.CopyLogEnd > 0 || orders.Error?.Contains(Log, StringComparison.Ordinal) == true);
+        var held = await InUsAsync(Orders, static one => one.CopyLogEnd > 0 || one.Error?.Contains(Log, StringComparison.Ordinal) == true);
         Assert.Equal(0, await _us.OffsetAsync(Orders, 0, -1));
-        Assert.Equal("its records wait for the schemas in demo._schemas: us has them below offset 0, and needs those below 1 from ap", held.Error);
+        Assert.Equal(
+            "its records wait for the schemas in demo._schemas: us has them below offset 0, and needs those below 1 from ap", held.Error);
 
         await WriteAsync(_eu, "other.orders");
         await InUsAsync("other.orders", static orders => orders.CopyLogEnd == 1);
@@ -73,11 +75,13 @@ public sealed class SchemaLinkTests : IAsyncLifetime
     {
         await home.CreateTopicAsync(name, partitions: 1);
         Assert.Equal(0, (await home.ProduceAsync(await home.TopicIdAsync(name), 0, TestRegion.Batch(1, 100, seed: 1))).ErrorCode);
-        var (tenant, topic) = Kernel.Ids.QualifiedName.Parse(name);
-        _view.Swap(image => image.WithTopic(new(
-            new(tenant), topic, 1, home.Id, [.. new[] { _eu.Id, _us.Id }.Except([home.Id])], 1, ImmutableSortedDictionary<string, string>.Empty)));
+        var (tenant, topic) = QualifiedName.Parse(name);
+        ImmutableArray<RegionId> mirrors = home == _eu ? [_us.Id] : [_eu.Id, _us.Id];
+        var configs = ImmutableSortedDictionary<string, string>.Empty;
+        _view.Swap(image => image.WithTopic(new(new(tenant), topic, 1, home.Id, mirrors, 1, configs)));
     }
 
     private async Task<PartitionMirrorStatus> InUsAsync(string topic, Func<PartitionMirrorStatus, bool> isReached) =>
-        (await _us.StatusAsync(all => all.Any(one => one.Topic == topic && isReached(one)), _limit.Token)).Single(one => one.Topic == topic);
+        (await _us.StatusAsync(all => all.Any(one => one.Topic == topic && isReached(one)), _limit.Token))
+            .Single(one => one.Topic == topic);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
@@ -13,6 +14,8 @@ public sealed class SchemaOrderTests
 {
     private const int MaxSchemas = 3;
     private static readonly int[] Regions = [0, 1, 2];
+    private static readonly RegionId[] Ids = [new("eu"), new("us"), new("ap")];
+    private static readonly ConcurrentDictionary<Ledger, FederatedTopic> Topics = new();
 
     public enum Rule
     {
@@ -34,7 +37,8 @@ public sealed class SchemaOrderTests
     [Fact]
     public void No_record_is_mirrored_without_its_schema_and_none_is_held_for_ever()
     {
-        var states = Search(Rule.Real);
+        var states = Search(Rule.Real).ToList();
+        TestContext.Current.TestOutputHelper?.WriteLine($"{states.Count} states");
         Assert.DoesNotContain(states, static state => state.IsUndecodable);
         Assert.Contains(states, static state => state is { IsAppended: true, Ledger.Step: Step.Done });
         Assert.All(states.Select(static state => state.Settled()).Distinct(), static state => Assert.Null(
@@ -46,15 +50,15 @@ public sealed class SchemaOrderTests
     [InlineData(Rule.CheckBeforeTheFetch)]
     [InlineData(Rule.OnlyOffsets)]
     public void A_simpler_rule_mirrors_a_record_without_its_schema(Rule rule) =>
-        Assert.Contains(Search(rule), static state => state.IsUndecodable);
+        Assert.NotNull(Search(rule).FirstOrDefault(static state => state.IsUndecodable));
 
     [Fact]
     public void A_region_without_a_schema_log_does_not_wait() =>
         Assert.Null(SchemaOrder.WhyHeld(default(Ledger).Log, new("elsewhere"), end: 0, new(End: 5, Failover: 0)));
 
-    private static RegionId Id(int region) => new($"r{region}");
+    private static RegionId Id(int region) => Ids[region];
 
-    private static HashSet<State> Search(Rule rule)
+    private static IEnumerable<State> Search(Rule rule)
     {
         var seen = Regions.SelectMany(source => Regions.Where(mirror => mirror != source).Select(mirror => new State(source, mirror)))
             .ToHashSet();
@@ -63,10 +67,9 @@ public sealed class SchemaOrderTests
             foreach (var next in state.IsAppended ? [] : state.SchemaSteps().Concat(state.RecordSteps(rule)).Where(seen.Add))
             {
                 open.Enqueue(next);
+                yield return next;
             }
         }
-
-        return seen;
     }
 
     /// <summary>Each region's replica of the schema log. A letter is a schema.</summary>
@@ -80,22 +83,21 @@ public sealed class SchemaOrderTests
     /// <param name="Cuts">A bit for each region that has to truncate.</param>
     private readonly record struct Ledger(Step Step, int Home, int Start, int Cuts)
     {
-        public FederatedTopic Log
-        {
-            get
-            {
-                var (home, start, mirrors) = (Home, Start, Regions.Except([Home]));
-                var move = new TopicMove(Id(0), Id(home), MovePhase.Promoting, StartedMs: 0, IsFailover: true);
-                return new(new("demo"), "_schemas", 1, Id(home), [.. mirrors.Select(Id)], 2, ImmutableSortedDictionary<string, string>.Empty)
-                {
-                    LastFailover = Step == Step.None ? 0 : 2,
-                    Move = Step switch { Step.Begun => move, Step.StartKnown => move with { FencedEnds = [start] }, _ => null },
-                    Cuts = [.. Regions.Where(HasCut).Select(region => new ReplicaCut(Id(region), 2, [start]))],
-                };
-            }
-        }
+        public FederatedTopic Log => Topics.GetOrAdd(this, static ledger => ledger.NewLog());
 
         public bool HasCut(int region) => (Cuts & (1 << region)) != 0;
+
+        private FederatedTopic NewLog()
+        {
+            var (start, mirrors) = (Start, Regions.Except([Home]).Select(Id));
+            var move = new TopicMove(Id(0), Id(Home), MovePhase.Promoting, StartedMs: 0, IsFailover: true);
+            return new(new("demo"), "_schemas", 1, Id(Home), [.. mirrors], 2, ImmutableSortedDictionary<string, string>.Empty)
+            {
+                LastFailover = Step == Step.None ? 0 : 2,
+                Move = Step switch { Step.Begun => move, Step.StartKnown => move with { FencedEnds = [start] }, _ => null },
+                Cuts = [.. Regions.Where(HasCut).Select(region => new ReplicaCut(Id(region), 2, [start]))],
+            };
+        }
     }
 
     /// <param name="Source">The home of the record's topic. The first home of the schemas is region 0.</param>

@@ -32,6 +32,12 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
             return (FederationError.NotFound, $"tenant {tenant} has no fork {fork}; `fed moves` shows the forks", null);
         }
 
+        // An older control node would append the records, which registries ignore.
+        if (name == FederatedTopic.SchemaLogName && !discard && !ledger.HasSafeDefaults)
+        {
+            return (FederationError.Conflict, "schemas can be restored when all control nodes are upgraded", null);
+        }
+
         var settle = new FederationCommand.SettleFork(tenant, name, fork, discard) { Operator = by };
         var reply = await ledger.ExecuteAsync(settle, cancel).ConfigureAwait(false);
         if (reply.Error != FederationError.None)

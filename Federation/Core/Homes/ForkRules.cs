@@ -17,7 +17,8 @@ public static class ForkRules
     /// <summary>Those of one topic.</summary>
     internal static IEnumerable<(FederatedTopic Topic, TopicFork Fork)> Due(FederatedTopic topic, RegionId region) => topic.Forks.Where(fork => fork.State switch
     {
-        ForkState.Reconciling => topic.Home == region && topic.Move is null,
+        // The home's registry reconciles its own log.
+        ForkState.Reconciling => topic.Home == region && topic is { Move: null, IsSchemaLog: false },
         ForkState.Discarding => fork.Region == region,
         _ => false,
     }).Select(fork => (topic, fork));
@@ -126,8 +127,8 @@ public static class ForkRules
 
             (ForkState.Kept, false) when WriteGuards.GuardRules.WhyNotAppended(topic) is { } why => Refuse(FederationError.Conflict, why),
 
-            // A registry ignores a record that is not at the offset for which it was written.
-            (ForkState.Kept, false) when topic.IsSchemaLog => Refuse(FederationError.Invalid, $"the registries would ignore appended schemas. {HowToRestoreSchemas(topic, fork)}"),
+            (ForkState.Kept, false) when topic.IsSchemaLog =>
+                Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
             (ForkState.Kept, false) when topic.IsCompacted() && !KnowsNewerKeys(topic) => Refuse(
                 FederationError.Invalid,
                 $"topic {topic.Name} is compacted and has a replica on Apache Kafka, so the fork's old values would replace newer ones. "
@@ -152,8 +153,9 @@ public static class ForkRules
 
     /// <summary>What an operator does with a fork of a schema registry's log.</summary>
     internal static string HowToRestoreSchemas(FederatedTopic topic, TopicFork fork) =>
-        $"Read {PlaceOf(fork)} with a consumer in {fork.Region}. Register each schema in it with its `id` under a new subject whose mode is IMPORT, so that records with this id "
-        + "can be read. Encryption keys that were refused need nothing. "
+        $"Restore its schemas with `fed moves reconcile {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}` "
+        + "before you reconcile other forks, so that records with their ids can be read. "
+        + "Encryption keys that were refused need nothing. "
         + $"Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
 
     /// <summary>

@@ -40,6 +40,7 @@ internal sealed class RegistryPart : IRegionPart
     private readonly HashSet<string> _left = [];
     private FederationImage _seen = FederationImage.Empty;
     private RegistryNode? _registry;
+    private SchemaForks? _forks;
     private Task _following = Task.CompletedTask;
 
     private RegistryPart(RegionContext context, SchemaLogs logs)
@@ -80,6 +81,7 @@ internal sealed class RegistryPart : IRegionPart
             .SelectMany(static one => ExposedSecrets.FindingsOf(one.Tenant, one.Image.Keys)),
         .. _shared.Findings(_registry),
         .. _mirrors.Findings,
+        .. _forks!.Findings,
     ];
 
     public async ValueTask DisposeAsync()
@@ -93,6 +95,7 @@ internal sealed class RegistryPart : IRegionPart
         await _stop.CancelAsync().ConfigureAwait(false);
         await _following.ConfigureAwait(false);
         await _mirrors.DisposeAsync().ConfigureAwait(false);
+        await (_forks?.DisposeAsync() ?? default).ConfigureAwait(false);
         if (_registry is { } registry)
         {
             await registry.DisposeAsync().ConfigureAwait(false);
@@ -110,6 +113,7 @@ internal sealed class RegistryPart : IRegionPart
         var without = tenants.Except(with).ToList();
         _present.UnionWith(with);
         _registry = await RegistryNode.StartAsync(OptionsOf(role) with { Tenants = with }, cancel).ConfigureAwait(false);
+        _forks = new(_context, _registry.Registry);
 
         // Open these registries too, without waiting for their logs, so that /health reports them as unavailable.
         without.ForEach(tenant => _registry.Registry(tenant));

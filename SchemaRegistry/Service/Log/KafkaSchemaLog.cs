@@ -148,7 +148,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         }
 
         var records = new List<SchemaLogRecord>();
-        var (next, epoch) = Read(session, partition.Records.Memory.Span, new AbortedRecords(partition.AbortedTransactions), offset, records);
+        var (next, epoch) = Read(session.TopicId, partition.Records.Memory.Span, new(partition.AbortedTransactions), offset, records);
         var end = Math.Max(partition.LastStableOffset, 0);
 
         // Without records, everything up to the end was compacted away, unless the broker is still downloading it from tiered storage.
@@ -171,7 +171,9 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         return value;
     }
 
-    private static (long Next, int LastEpoch) Read(Session session, ReadOnlySpan<byte> bytes, AbortedRecords aborted, long offset, List<SchemaLogRecord> records)
+    /// <summary>Adds the records from an offset on to a list.</summary>
+    internal static (long Next, int LastEpoch) Read(
+        Guid topicId, ReadOnlySpan<byte> bytes, AbortedRecords aborted, long offset, List<SchemaLogRecord> records)
     {
         var (next, epoch) = (offset, -1);
         var batches = new RecordBatchReader(bytes);
@@ -194,7 +196,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
             {
                 if (reader.Offset >= offset && !reader.Key.IsNull)
                 {
-                    var (meantFor, original) = ReadHeaders(session, reader.Headers);
+                    var (meantFor, original) = ReadHeaders(topicId, reader.Headers);
                     records.Add(new SchemaLogRecord(
                         reader.Offset, reader.Key.Span.ToArray(), reader.Value.ToArray(), original ?? reader.Timestamp, meantFor));
                 }
@@ -213,7 +215,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
     /// Reads the offset that the record's writer expected; null for records of other programs, and for copies from other logs. Also reads when the content
     /// was first written; null if that is the record's own timestamp.
     /// </summary>
-    private static (long? MeantFor, long? OriginalMs) ReadHeaders(Session session, RecordHeaderReader headers)
+    private static (long? MeantFor, long? OriginalMs) ReadHeaders(Guid topicId, RecordHeaderReader headers)
     {
         long? meantFor = null;
         long? original = null;
@@ -221,7 +223,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         {
             var value = headers.Value.Span;
             if (headers.Key.SequenceEqual("federation-meant-for"u8) && value.Length == MeantForBytes
-                && new Guid(value[..16], bigEndian: true) == session.TopicId)
+                && new Guid(value[..16], bigEndian: true) == topicId)
             {
                 meantFor = BinaryPrimitives.ReadInt64BigEndian(value[16..]);
             }

@@ -169,13 +169,15 @@ public sealed class LossRulesTests
     }
 
     [Fact]
-    public void A_fork_of_schemas_is_not_appended_because_registries_would_ignore_it()
+    public void A_fork_of_schemas_is_left_to_the_registry_because_it_would_ignore_appended_records()
     {
         _ledger.Do(new FederationCommand.CreateTopic("demo", "_schemas", 1, "eu", ["us"], new Dictionary<string, string>()));
         AddFork("_schemas");
         var remedy = Assert.Single(TopicChecks.Of(_ledger.Image, nowMs: 0), static finding => finding.Code == FindingKind.ForkWaiting.Code).Remedy;
-        Assert.DoesNotContain("reconcile", remedy, StringComparison.Ordinal);
-        Assert.EndsWith(remedy, _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: false)).Message, StringComparison.Ordinal);
+        Assert.StartsWith("Restore its schemas with `fed moves reconcile fork", remedy, StringComparison.Ordinal);
+        var log = _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: false)).Topic!;
+        Assert.Equal(ForkState.Reconciling, Assert.Single(log.Forks).State);
+        Assert.Empty(ForkRules.Due(_ledger.Image, log.Home));
         Assert.Equal(FederationError.None, _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: true)).Error);
     }
 

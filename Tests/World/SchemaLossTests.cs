@@ -22,7 +22,8 @@ public sealed class SchemaLossTests(ITestOutputHelper output) : IAsyncDisposable
         await FedAsync("topic create orders --partitions 1 --home eu --mirror us");
         await RegisterAsync("us", "First");
         await FedAsync("topic move _schemas --to eu");
-        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = _regions.Gateway("eu") }).Build();
+        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = _regions.Gateway("eu") })
+            .SetLogHandler(static (_, _) => { }).SetErrorHandler(static (_, _) => { }).Build();
         await producer.ProduceAsync("orders", new() { Value = await RegisterAsync("eu", "First") });
         await Replicas.FollowAsync(_regions.Gateway("eu"), _regions.Gateway("us"), "orders", 1, () => _regions.Output);
 

@@ -56,7 +56,8 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger, Fun
     /// Mirrors the tenant's schemas before its records. Returns their log with only the new mirrors; null if there are none. A region that
     /// cannot have them reports that itself (<see cref="SchemaMirrors"/>).
     /// </summary>
-    internal async Task<FederatedTopic?> AddSchemasAsync(string tenant, string name, IReadOnlyList<string> regions, CancellationToken cancel)
+    internal async Task<FederatedTopic?> AddSchemasAsync(
+        string tenant, string name, IReadOnlyList<string> regions, CancellationToken cancel)
     {
         if (ledger.Image.Topics.GetValueOrDefault(SchemaLogs.ClusterTopicOf(tenant)) is not { } log || name == log.Name)
         {

@@ -280,9 +280,13 @@ public sealed class TenantRegistry : IAsyncDisposable
         }
 
         await _log.VerifyAsync(_state.Position, _stopping.Token);
-        while (Applied < bounds.End)
+        for (var end = bounds.End; Applied < end;)
         {
-            await ReadOneAsync();
+            // A home that returns after a failover may truncate the log meanwhile. A throttled read looks the same, so this asks again.
+            if ((await ReadOneAsync()).End <= Applied && Applied < end)
+            {
+                end = Math.Min(end, (await _log.OpenAsync(_stopping.Token)).End);
+            }
         }
 
         _hasCaughtUp = true;
@@ -365,7 +369,12 @@ public sealed class TenantRegistry : IAsyncDisposable
         }
     }
 
-    private async Task ReadOneAsync() => _state.ApplyRead(await _log.ContinueAsync(_state.Position, _stopping.Token));
+    private async Task<SchemaLogPage> ReadOneAsync()
+    {
+        var page = await _log.ContinueAsync(_state.Position, _stopping.Token);
+        _state.ApplyRead(page);
+        return page;
+    }
 
     /// <summary>Large snapshots are written less often. Otherwise, each record would cost more the more schemas there are.</summary>
     private void PlanSnapshot(Snapshot? last) => _nextSnapshotAt = (last?.Next ?? 0) + Math.Max(Limits.SchemaRecordsPerSnapshot, (last?.Records.Count ?? 0) / 2);

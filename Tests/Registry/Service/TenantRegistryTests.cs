@@ -30,6 +30,21 @@ public class TenantRegistryTests
     internal static RegisterSchema Register(string subject, string text) => new(subject, new SchemaRequest { Text = text }, Normalize: false, Force: true);
 
     [Fact]
+    public async Task An_instance_starts_although_its_log_is_truncated_before_it_is_read()
+    {
+        var storage = new MemorySchemaLog.Storage();
+        await using (var writer = Open(storage))
+        {
+            await writer.ExecuteAsync(Register("kept", "kept"), default);
+            await writer.ExecuteAsync(Register("lost", "lost"), default);
+        }
+
+        await using var reader = Open(new ShrinkingLog(storage));
+        await reader.CaughtUp.WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.Equal(["kept"], reader.Image.Subjects.Keys);
+    }
+
+    [Fact]
     public async Task Instances_that_write_at_the_same_time_agree()
     {
         var storage = new MemorySchemaLog.Storage();
@@ -317,6 +332,25 @@ public class TenantRegistryTests
 
         public Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel) =>
             offset >= from ? _log.ReadAsync(offset, cancel) : throw new InvalidOperationException($"offset {offset} was read again");
+
+        public ValueTask DisposeAsync() => _log.DisposeAsync();
+    }
+
+    /// <summary>Is truncated to one record before each read.</summary>
+    private sealed class ShrinkingLog(MemorySchemaLog.Storage storage) : ISchemaLog
+    {
+        private readonly MemorySchemaLog _log = new(storage);
+
+        public Task<SchemaLogBounds> OpenAsync(CancellationToken cancel) => _log.OpenAsync(cancel);
+
+        public Task<long> AppendAsync(IReadOnlyList<SchemaLogEntry> entries, long expectedOffset, CancellationToken cancel) =>
+            throw new NotSupportedException();
+
+        public Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel)
+        {
+            storage.CutTo(1);
+            return _log.ReadAsync(offset, cancel);
+        }
 
         public ValueTask DisposeAsync() => _log.DisposeAsync();
     }

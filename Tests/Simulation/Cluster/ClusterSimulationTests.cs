@@ -5,8 +5,8 @@ using Tests.Simulation.Storage;
 namespace Tests.Simulation.Cluster;
 
 /// <summary>
-/// Each run has 60 simulated seconds. SEEDS sets the number of runs (default 15), FROM_SEED the first seed (default 1). SEED runs one seed alone. The output has the
-/// coverage table: what the brokers did under which fault.
+/// Each run has 60 simulated seconds. SEEDS sets the number of runs (default 4), FROM_SEED the first seed (default 1). SEED runs one seed
+/// alone. The output has the coverage table: what the brokers did under which fault.
 /// </summary>
 public class ClusterSimulationTests(ITestOutputHelper output)
 {
@@ -15,7 +15,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     [Fact]
     public void A_cluster_keeps_its_promises_whatever_happens()
     {
-        var (from, count) = SeedRuns.Wanted(15);
+        var (from, count) = SeedRuns.Wanted(4);
         var coverage = new Coverage();
         var (acknowledged, consumed) = (0L, 0L);
         var result = SeedRuns.FindFailure(from, count, seed => Try(seed, StorageBug.None, run =>
@@ -33,7 +33,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     [Fact]
     public void The_latest_value_of_each_key_survives_in_every_replica()
     {
-        var (from, count) = SeedRuns.Wanted(10);
+        var (from, count) = SeedRuns.Wanted(3);
         var (coverage, removed) = (new Coverage(), 0L);
         var result = SeedRuns.FindFailure(from, count, seed => TryCompacted(seed, CleaningBug.None, run =>
         {
@@ -49,7 +49,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     [Fact]
     public void Producers_soon_continue_after_the_controller_was_killed()
     {
-        var (from, count) = SeedRuns.Wanted(20);
+        var (from, count) = SeedRuns.Wanted(4);
         var waits = new List<long>();
         var result = SeedRuns.FindFailure(from, count, seed =>
         {

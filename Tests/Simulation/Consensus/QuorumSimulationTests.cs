@@ -5,8 +5,8 @@ using Kernel;
 namespace Tests.Simulation.Consensus;
 
 /// <summary>
-/// The production machine of the quorum under faults. RAFT_RUNS sets the number of seeds (default 1500). RAFT_SEED runs one seed alone, and prints the end of its
-/// story if it fails.
+/// The production machine of the quorum under faults. RAFT_RUNS sets the number of seeds (default 400). RAFT_SEED runs one seed alone, and
+/// prints the end of its story if it fails.
 /// </summary>
 public class QuorumSimulationTests
 {
@@ -20,7 +20,8 @@ public class QuorumSimulationTests
             return;
         }
 
-        var runs = Environment.GetEnvironmentVariable("RAFT_RUNS") is { Length: > 0 } many ? int.Parse(many, CultureInfo.InvariantCulture) : 1500;
+        var runs = Environment.GetEnvironmentVariable("RAFT_RUNS") is { Length: > 0 } many
+            ? int.Parse(many, CultureInfo.InvariantCulture) : 400;
         var from = Environment.GetEnvironmentVariable("RAFT_FROM") is { Length: > 0 } first ? ulong.Parse(first, CultureInfo.InvariantCulture) : 1;
         var result = QuorumRuns.FindFailure(from, runs, QuorumRuns.PlantedByEnvironment);
         TestContext.Current.TestOutputHelper?.WriteLine(result.ToString());

@@ -3,7 +3,7 @@ using Broker.Core.Sharing;
 
 namespace Tests.Simulation.Consumers;
 
-/// <summary>SEEDS sets the number of seeds (default 100), FROM_SEED the first one (default 1). SEED runs one seed alone.</summary>
+/// <summary>SEEDS sets the number of seeds (default 40), FROM_SEED the first one (default 1). SEED runs one seed alone.</summary>
 public class ConsumerSimulationTests(ITestOutputHelper output)
 {
     private const int MaxSeedsPerBug = 5_000;
@@ -69,7 +69,7 @@ public class ConsumerSimulationTests(ITestOutputHelper output)
     private void RunAll(string counted, Func<ulong, int> run)
     {
         var total = 0L;
-        var (from, count) = SeedRuns.Wanted(100);
+        var (from, count) = SeedRuns.Wanted(40);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
             try

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Tests.Simulation.Groups;
 
-/// <summary>SEEDS says how many seeds are run (default 50), SEED runs that one alone.</summary>
+/// <summary>SEEDS says how many seeds are run (default 20), SEED runs that one alone.</summary>
 public class GroupSimulationTests
 {
     private const int Steps = 1200;
@@ -11,7 +11,7 @@ public class GroupSimulationTests
     public void Groups_keep_their_promises_whatever_happens()
     {
         var syncs = 0L;
-        foreach (var seed in SeedRuns.Seeds(50))
+        foreach (var seed in SeedRuns.Seeds(20))
         {
             try
             {

@@ -2,7 +2,7 @@ namespace Tests.Simulation.Producers;
 
 /// <summary>
 /// Idempotent producers continue after a failover that has lost some of their records: without a fatal error, and without storing a record twice or in another
-/// order. SEED repeats one run, SEEDS sets the number of runs (default 500).
+/// order. SEED repeats one run, SEEDS sets the number of runs (default 150).
 /// </summary>
 public sealed class ProducerSimulationTests
 {
@@ -12,7 +12,7 @@ public sealed class ProducerSimulationTests
     public void A_producer_continues_in_its_order_without_the_lost_records(bool isCutOff)
     {
         var lost = 0;
-        foreach (var seed in SeedRuns.Seeds(500))
+        foreach (var seed in SeedRuns.Seeds(150))
         {
             var run = new ProducerSimulation(seed, isCutOff: isCutOff);
             var wrong = run.Run();

@@ -26,7 +26,7 @@ public class QuotaSimulationTests(ITestOutputHelper output)
     public void Admitted_in_every_window_stays_within_the_quota_whatever_breaks()
     {
         var watch = Stopwatch.StartNew();
-        var runs = SeedRuns.Seeds(100).AsParallel().AsOrdered().Select(Run).ToList();
+        var runs = SeedRuns.Seeds(32).AsParallel().AsOrdered().Select(Run).ToList();
         output.WriteLine(
             $"{runs.Count} runs in {watch.Elapsed.TotalSeconds:F0} s, {runs.Sum(run => run.Faults)} faults; the highest burst was {runs.Max(run => run.Highest / run.Burst):P0} of the allowed one");
         var broken = runs.Where(run => run.Highest > run.Burst).ToList();

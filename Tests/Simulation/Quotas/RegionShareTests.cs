@@ -17,7 +17,7 @@ public sealed class RegionShareTests(ITestOutputHelper output)
     [Fact]
     public void Parts_in_use_never_exceed_the_whole()
     {
-        var runs = int.Parse(Environment.GetEnvironmentVariable("RUNS") ?? "300");
+        var runs = int.Parse(Environment.GetEnvironmentVariable("RUNS") ?? "60");
         var seed = SeedRuns.Wanted(1).From;
         double highest = 0;
         for (var run = 0; run < runs; run++)

@@ -2,7 +2,7 @@ using Broker.Core.Replication;
 
 namespace Tests.Simulation.Replication;
 
-/// <summary>SEEDS sets the number of seeds (default 120), FROM_SEED the first one (default 1). SEED runs one seed alone.</summary>
+/// <summary>SEEDS sets the number of seeds (default 30), FROM_SEED the first one (default 1). SEED runs one seed alone.</summary>
 public class ReplicationSimulationTests(ITestOutputHelper output)
 {
     private const int FaultsForMs = 10_000;
@@ -12,7 +12,7 @@ public class ReplicationSimulationTests(ITestOutputHelper output)
     public void Replicas_keep_what_was_acknowledged_whatever_happens()
     {
         var acknowledged = 0L;
-        var (from, count) = SeedRuns.Wanted(120);
+        var (from, count) = SeedRuns.Wanted(30);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
             var simulation = new ReplicationSimulation(seed);

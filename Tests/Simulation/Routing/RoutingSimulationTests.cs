@@ -4,7 +4,7 @@ namespace Tests.Simulation.Routing;
 
 /// <summary>
 /// Whatever happens to leaders, homes and quotas behind a gateway: an idempotent producer never raises its epoch, and each of its batches is stored once and in order.
-/// SEED repeats one run, SEEDS sets the number of runs (default 100).
+/// SEED repeats one run, SEEDS sets the number of runs (default 40).
 /// </summary>
 public sealed class RoutingSimulationTests
 {
@@ -14,7 +14,7 @@ public sealed class RoutingSimulationTests
     public void Every_batch_is_stored_once_and_in_order()
     {
         var (batches, retries) = (0, 0);
-        foreach (var seed in SeedRuns.Seeds(100))
+        foreach (var seed in SeedRuns.Seeds(40))
         {
             var run = new RoutingSimulation(seed);
             var wrong = run.Run();

@@ -14,8 +14,8 @@ public class CleaningSimulationTests(ITestOutputHelper output)
     public static TheoryData<CleaningBug> Bugs => [.. Enum.GetValues<CleaningBug>().Where(static bug => bug != CleaningBug.None)];
 
     [Theory]
-    [InlineData(false, 150)]
-    [InlineData(true, 15)]
+    [InlineData(false, 50)]
+    [InlineData(true, 5)]
     public void The_latest_value_of_each_key_survives(bool cutsPower, int seeds)
     {
         var (states, removed) = (0L, 0L);

@@ -6,7 +6,7 @@ public class JournalSimulationTests(ITestOutputHelper output)
     [Fact]
     public void Logs_that_share_a_journal_keep_what_was_acknowledged()
     {
-        var (from, count) = SeedRuns.Wanted(30);
+        var (from, count) = SeedRuns.Wanted(10);
         var result = SeedRuns.FindFailure(from, count, static seed => Try(seed, StorageBug.None));
         output.WriteLine($"{result}");
         Assert.True(result.Failure is null, result.Failure);

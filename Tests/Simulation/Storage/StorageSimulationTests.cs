@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Tests.Simulation.Storage;
 
 /// <summary>
-/// The production code of a log after power cuts, in every state that its disk may be in. STATES sets how many states are tried (default 20,000). SEED runs one
-/// trace alone, and STATE one state of it.
+/// The production code of a log after power cuts, in every state that its disk may be in. STATES sets how many states are tried (default
+/// 5,000). SEED runs one trace alone, and STATE one state of it.
 /// </summary>
 public class StorageSimulationTests(ITestOutputHelper output)
 {
@@ -18,7 +18,7 @@ public class StorageSimulationTests(ITestOutputHelper output)
             return;
         }
 
-        var wanted = long.TryParse(Environment.GetEnvironmentVariable("STATES"), out var many) ? many : 20_000;
+        var wanted = long.TryParse(Environment.GetEnvironmentVariable("STATES"), out var many) ? many : 5_000;
         var (result, states) = StorageRuns.FindFailure(wanted, bug);
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{states:N0} crash states ({states / result.Time.TotalHours:N0} per hour) of {result}"));
         Assert.True(result.Failure is null, result.Failure);

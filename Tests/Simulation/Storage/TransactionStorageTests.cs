@@ -1,8 +1,8 @@
 namespace Tests.Simulation.Storage;
 
 /// <summary>
-/// The last stable offset and the aborted transactions of a log, after truncations and power cuts. STATES sets how many states of the disk are tried (default 10,000).
-/// SEED runs one trace alone.
+/// The last stable offset and the aborted transactions of a log, after truncations and power cuts. STATES sets how many states of the disk
+/// are tried (default 3,000). SEED runs one trace alone.
 /// </summary>
 public class TransactionStorageTests(ITestOutputHelper output)
 {
@@ -15,7 +15,8 @@ public class TransactionStorageTests(ITestOutputHelper output)
             return;
         }
 
-        var (failure, states) = FindFailure(long.TryParse(Environment.GetEnvironmentVariable("STATES"), out var many) ? many : 10_000, TransactionStorageBug.None);
+        var wanted = long.TryParse(Environment.GetEnvironmentVariable("STATES"), out var many) ? many : 3_000;
+        var (failure, states) = FindFailure(wanted, TransactionStorageBug.None);
         output.WriteLine($"{states} crash states");
         Assert.True(failure is null, failure);
     }

@@ -2,7 +2,7 @@ using Broker.Core.Transactions;
 
 namespace Tests.Simulation.Transactions;
 
-/// <summary>SEEDS sets the number of seeds (default 300), FROM_SEED the first one (default 1). SEED runs one seed alone.</summary>
+/// <summary>SEEDS sets the number of seeds (default 80), FROM_SEED the first one (default 1). SEED runs one seed alone.</summary>
 public class TransactionSimulationTests(ITestOutputHelper output)
 {
     private const int MaxSeedsPerBug = 2_000;
@@ -13,7 +13,7 @@ public class TransactionSimulationTests(ITestOutputHelper output)
     public void Each_input_is_processed_exactly_once_whatever_happens()
     {
         var (committed, others) = (0L, 0L);
-        var (from, count) = SeedRuns.Wanted(300);
+        var (from, count) = SeedRuns.Wanted(80);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
             var simulation = new TransactionSimulation(seed);

@@ -69,6 +69,6 @@ internal static partial class Disks
         }
     }
 
-    [GeneratedRegex(@"^demo\.[a-z-]+-\d+$")]
+    [GeneratedRegex(@"^demo\.[a-z-]+(\.[a-z]{2})?-\d+$")]
     private static partial Regex Partition();
 }

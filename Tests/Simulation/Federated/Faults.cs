@@ -37,6 +37,11 @@ internal enum Fault
 internal sealed class Faults(World world, Round round, Fed fed)
 {
     private const int LateMs = 12_000;
+
+    /// <summary>The broker that has returned first has then stopped waiting for the other one's log, and leads.</summary>
+    private const int LateOfPairMs = 24_000;
+
+    private const int YoungBackupMs = 1_500;
     private const int MaxWaitForStepMs = 20_000;
 
     /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen; null if it is impossible.</summary>
@@ -72,7 +77,14 @@ internal sealed class Faults(World world, Round round, Fed fed)
         {
             // The round's excuses count on this fault. So it also happens if its step does not come.
             var isAtStep = await steps.AwaitAsync(planned, MaxWaitForStepMs);
-            world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(static machine => machine.Name))}");
+            if (fault == Fault.OldDiskOfOne && !world.Plan.Has(Feature.OlderDisks) && random.Chance(0.6))
+            {
+                // The disk lacks only its last writes, which no checkpoint of the other replicas may show yet.
+                machines.ForEach(Disks.BackUp);
+                await Task.Delay(YoungBackupMs);
+            }
+
+            world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(Name))}");
             world.Story.Count($"fault {fault}");
             if (planned.At is { } step)
             {
@@ -87,11 +99,14 @@ internal sealed class Faults(World world, Round round, Fed fed)
         };
     }
 
+    private static string Name(Machine machine) => machine.Name;
+
     /// <summary>All regions, beginning at a place.</summary>
     private IEnumerable<string> RegionsFrom(Place place, Prng random)
     {
-        var home = world.HomeOf(world.Plan[random.Chance(0.7) && world.Plan.Has(Feature.Bundle) ? "app-input" : "orders"]);
-        var regions = world.Plan.Regions.OrderBy(region => region != home).ToList();
+        var topic = world.Plan[random.Chance(0.7) && world.Plan.Has(Feature.Bundle) ? "app-input" : "orders"];
+        var (home, replicas) = (world.HomeOf(topic), world.RegionsOf(topic));
+        var regions = world.Plan.Regions.OrderBy(region => region != home).ThenBy(region => !replicas.Contains(region)).ToList();
         return regions.Skip(Math.Min((int)place, regions.Count - 1)).Union(regions);
     }
 
@@ -183,13 +198,14 @@ internal sealed class Faults(World world, Round round, Fed fed)
     private async Task KillAsync(Fault fault, List<Machine> machines, int forMs, Prng random)
     {
         // If only two brokers stop, the third keeps the metadata. It elects the old disk for the partitions that it has no replica of.
-        var isPair = fault == Fault.OldDiskOfOne && random.Chance(0.5);
+        var isPair = fault == Fault.OldDiskOfOne && random.Chance(0.6);
         machines = isPair ? [.. random.Shuffle(machines).Take(2)] : machines;
         machines.ForEach(static machine => machine.Kill());
         if (fault >= Fault.EmptyDisks)
         {
             var damaged = fault == Fault.OldDiskOfOne ? [isPair ? machines[0] : random.Pick(machines)] : machines;
             var isOld = fault is Fault.OldDisks or Fault.OldDiskOfOne;
+            world.Story.Tell($"of {machines.Count} stopped machines, these lose their disks: {string.Join(", ", damaged.Select(Name))}");
             round.Damage(fault, machines[0].Cluster!, damaged.Count, () => damaged.ForEach(machine => Disks.Replace(machine, isOld)));
         }
 
@@ -207,11 +223,12 @@ internal sealed class Faults(World world, Round round, Fed fed)
             return;
         }
 
+        var lateMs = isPair && random.Chance(0.8) ? LateOfPairMs : LateMs;
         foreach (var machine in machines)
         {
             machine.Start();
             var isNextLate = isPair ? machine == machines[0] : machines.Count > 2 && random.Chance(0.2);
-            await Task.Delay(isNextLate ? LateMs : 100);
+            await Task.Delay(isNextLate ? lateMs : 100);
         }
     }
 }

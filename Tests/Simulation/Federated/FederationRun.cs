@@ -64,7 +64,6 @@ internal sealed class FederationRun(World world)
         await (_applications.Reading?.SetUpAsync() ?? Task.CompletedTask);
         var audit = new Audit(world, _fed, new(world, _fed, _applications, Removals), _applications);
         await audit.BeginAsync();
-        await _applications.ProveAsync();
         if (world.Plan.Has(Feature.OlderDisks))
         {
             world.Machines.FindAll(static machine => machine.Cluster is not null).ForEach(Disks.BackUp);
@@ -73,6 +72,7 @@ internal sealed class FederationRun(World world)
         foreach (var (index, planned) in rounds.Index())
         {
             world.Story.Tell($"round {index + 1}");
+            world.Story.Count(RunResult.RoundsKey);
             var round = new Round(world);
             World.Watch(round.WatchFailoversAsync());
             World.Watch(_applications.Followers?.WatchAsync(round) ?? Task.CompletedTask);
@@ -90,10 +90,17 @@ internal sealed class FederationRun(World world)
         var steps = new ProtocolSteps();
         var possible = planned.Faults.Select(fault => faults.Prepare(fault, steps)).OfType<Func<Task>>().ToList();
         world.IsCalm = possible.Count == 0;
+        if (world.IsCalm && planned.Faults.Count > 0)
+        {
+            // Commands would wait in vain for the impossible faults.
+            steps.Reach(ProtocolSteps.FaultBegun);
+            steps.Reach(ProtocolSteps.FaultEnded);
+        }
+
         await commands.LimitLinksAsync("1KiB/s");
+        ProtocolSteps.Current = steps;
         _applications.Start();
         await Task.Delay(CalmMs);
-        ProtocolSteps.Current = steps;
         await Task.WhenAll([.. possible.Select(static fault => fault()), commands.RunAsync(planned.Commands, steps)]);
         ProtocolSteps.Current = null;
         await Removals.AddRegionAgainAsync(round);

@@ -69,7 +69,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [Fact(Explicit = true)]
     public async Task The_same_seed_gives_the_same_run()
     {
-        foreach (var scenario in SeedRuns.Seeds(3).Select(static seed => ScenarioDraw.Of(seed, focus: null, static (_, _) => 0)))
+        foreach (var scenario in SeedRuns.Seeds(3).Select(static seed => ScenarioDraw.Of(seed, focus: null, static _ => 0)))
         {
             using var fresh = new SimulatorProcess();
             var first = await fresh.RunAsync(scenario);

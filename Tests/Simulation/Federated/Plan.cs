@@ -24,10 +24,15 @@ internal sealed record TopicPlan(string Name, string FirstHome)
 
     public bool IsTiered { get; init; }
 
+    public int MaxMirrors { get; init; } = int.MaxValue;
+
     public bool HasRpoZero { get; init; }
 
     /// <summary>Its records get the home's time.</summary>
     public bool HasAppendTime { get; init; }
+
+    /// <summary>The name under which its first home writes to it, if it is a part of an active-active topic; otherwise null.</summary>
+    public string? PlainName { get; init; }
 
     public bool IsInBundle => Name.StartsWith(Plan.BundlePrefix, StringComparison.Ordinal);
 
@@ -58,6 +63,8 @@ internal sealed class Plan
 
     /// <summary>The topic of the clients that change regions. It keeps its mirrors.</summary>
     public const string FollowedTopic = "events";
+
+    public const string ActiveActiveTopic = "sales";
 
     public Plan(Scenario scenario)
     {
@@ -114,7 +121,7 @@ internal sealed class Plan
             HasRpoZero = Has(Feature.RpoZero),
             HasAppendTime = Has(Feature.AppendTime),
         };
-        Topics.Add(full);
+        Topics.Add(Has(Feature.OneMirror) ? full with { MaxMirrors = 1 } : full);
         if (Has(Feature.Transactions))
         {
             Topics.AddRange(Regions.Select(static region => new TopicPlan($"local-{region}", region) { IsLocal = true }));
@@ -128,6 +135,13 @@ internal sealed class Plan
         if (Has(Feature.Followers))
         {
             Topics.Add(full with { Name = FollowedTopic });
+        }
+
+        if (Has(Feature.ActiveActive))
+        {
+            var writers = Regions.OrderBy(region => region != Home).Take(2);
+            var part = full with { PlainName = ActiveActiveTopic, HasRpoZero = false };
+            Topics.AddRange(writers.Select(region => part with { Name = $"{ActiveActiveTopic}.{region}", FirstHome = region }));
         }
 
         if (Has(Feature.Deletions))

@@ -15,7 +15,6 @@ public static class PlantedBugs
     /// <summary>The bugs without a file in Regressions/, and the features, faults and commands with which they show.</summary>
     public static TheoryData<string, string> Focuses { get; } = new()
     {
-        { "FailoverToEmptyMirror", "AutoFailover RemoveMirror EmptyDisks KillRegion SlowLinks" },
         { "HomeKeepsMirrorSettings", "ApacheKafka AppendTime OldLedger MoveTopic" },
         { "ProducerIdsFromZero", "EmptyDisks" },
         { "SchemaIdsWithoutGap", "Schemas SlowLinks CutRegion Failover" },

@@ -6,6 +6,9 @@ namespace Tests.Simulation.Federated;
 /// <param name="Counts">How often each thing has happened.</param>
 internal sealed record RunResult(RunFailure? Failure, string Story, List<int> Fingerprints, Dictionary<string, int> Counts)
 {
+    /// <summary>Counts the rounds that have begun.</summary>
+    public const string RoundsKey = "rounds";
+
     public TimeSpan ProcessorTime { get; init; }
 
     /// <summary>The planted bugs whose hooks were never called.</summary>

@@ -69,7 +69,7 @@ public sealed class ScenarioTests
         Assert.Equal("it breaks N3", run.DifferenceFrom(run with { Failure = new("N3", "") }));
     }
 
-    private static Scenario Draw(int seed, Aim? focus) => ScenarioDraw.Of((ulong)seed, focus, static (_, _) => 0);
+    private static Scenario Draw(int seed, Aim? focus) => ScenarioDraw.Of((ulong)seed, focus, static _ => 0);
 
     private static IEnumerable<Enum> KindsOf(Scenario scenario) =>
     [

@@ -17,7 +17,16 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
     private readonly ReplicaChecks _replicas = new(world);
     private readonly GrantChecks? _grants = applications.Reading is { } tenant ? new(world, tenant) : null;
 
-    public Task BeginAsync() => _settings.BeginAsync();
+    /// <summary>The first records reach all mirrors, so the first round has a history to lose too.</summary>
+    public async Task BeginAsync()
+    {
+        await _settings.BeginAsync();
+        await applications.ProveAsync();
+        var logs = await TopicLogs.ReadAsync(world, isCommitted: true);
+        await _replicas.MirrorsAsync(logs);
+        var plain = world.History.Writes.Where(write => write is { Transaction: null, Topic.IsInBundle: false } && logs.Has(write));
+        plain.ToList().ForEach(write => (write.WasAudited, write.Offset) = (true, logs[write].Last().Offset));
+    }
 
     public async Task EndAsync()
     {

@@ -221,7 +221,8 @@ internal sealed class Round(World world)
         if (isFenced)
         {
             var mirrors = before.Mirrors.Select(mirror => world.ClusterIn(mirror.Name));
-            FailoverChecks.RequireHistory(world, topic, mirrors.SelectMany(OnAnyBroker));
+            var lost = Faults.Contains((Fault.EmptyDisks, now.Home.Name)) ? _removed : [];
+            FailoverChecks.RequireHistory(world, topic, mirrors.SelectMany(OnAnyBroker), lost);
         }
 
         var fencedMs = isFenced ? World.NowMs : long.MaxValue;

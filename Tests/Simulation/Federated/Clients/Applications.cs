@@ -22,6 +22,12 @@ internal sealed class Applications
         _world = world;
         var (plan, orders) = (world.Plan, world.Plan["orders"]);
         _all.AddRange(plan.Regions.Select(region => new Producer(world, orders, region)));
+        foreach (var part in plan.Topics.Where(static topic => topic.PlainName is not null))
+        {
+            _all.Add(new Producer(world, part, part.FirstHome));
+            _all.Add(new EpochReader(world, part, world.RandomOf($"reader of {part}").Pick(plan.Regions)));
+        }
+
         if (plan.Has(Feature.Followers))
         {
             Followers = new(world);

@@ -29,7 +29,8 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
     public static Write NewWrite(World world, TopicPlan topic, int partition, Transaction? transaction)
     {
         // A home that keeps records for ever has some that are too old for the standard retention.
-        var age = TimeSpan.FromDays(world.Plan.Has(Feature.OtherDefaults) && !topic.IsLocal ? 30 : 0);
+        var isKeptForEver = world.Plan.Has(Feature.OtherDefaults) && !topic.IsLocal && topic.FirstHome == world.Plan.Home;
+        var age = TimeSpan.FromDays(isKeptForEver ? 30 : 0);
         var key = world.RandomOf($"keys of {topic}-{partition}").Next(Keys);
         var write = new Write(world.History.Writes.Count, topic, partition, key, transaction)
         {
@@ -59,7 +60,7 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
         {
             ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = transaction is not null,
         };
-        var request = RequestFor(write, topic.Name, batch);
+        var request = RequestFor(write, topic.PlainName ?? topic.Name, batch);
         request.TransactionalId = transactionalId;
         var answer = await client.CallAsync(
             request,

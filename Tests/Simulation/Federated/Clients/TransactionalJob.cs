@@ -15,7 +15,9 @@ internal abstract class TransactionalJob(World world, string transactionalId) : 
         var transaction = new Transaction();
         World.History.Transactions.Add(transaction);
         await FillAsync(_session, transaction);
-        var isLong = Random.Chance(World.Plan.Has(Feature.LongTransactions) ? 0.15 : 0.01);
+
+        // A long transaction that can meet no fault and no command would only delay the audit.
+        var isLong = Random.Chance(World.Plan.Has(Feature.LongTransactions) ? 0.25 : 0.01) && ProtocolSteps.Current is not null;
         if (isLong)
         {
             ProtocolSteps.Current?.Reach(ProtocolSteps.LongTransaction);

@@ -51,7 +51,7 @@ internal sealed class ReadingTenant
 
     public async Task SetUpAsync()
     {
-        var isOnLast = _world.RandomOf("cluster of the reader").Chance(0.75);
+        var isOnLast = _world.RandomOf("cluster of the reader").Chance(0.6);
         var cluster = _world.Plan.SharedRegion is not { } region || isOnLast ? _world.Plan.Clusters[^1].Name : region;
         await _fed.CreateTenantAsync(Name, cluster);
         _world.ReaderAccess = await _fed.CreateCredentialAsync(Principal, Name);

@@ -10,14 +10,14 @@ internal sealed class SetUp(World world, Fed fed)
 {
     private readonly Plan _plan = world.Plan;
 
-    /// <summary>The arguments that create a topic with mirrors in all other regions.</summary>
+    /// <summary>The arguments that create a topic with its mirrors.</summary>
     public static string CreationOf(TopicPlan topic, Plan plan, string home) =>
-        $"topic create {topic} --partitions {TopicPlan.Partitions} {PlacementOf(plan, home, topic.IsInBundle)} "
+        $"topic create {topic} --partitions {TopicPlan.Partitions} {PlacementOf(plan, home, topic.IsInBundle, topic.MaxMirrors)} "
         + string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
 
-    /// <summary>The options for a home, and mirrors in all other regions.</summary>
-    public static string PlacementOf(Plan plan, string home, bool isInBundle = false) =>
-        $"--home {home} --mirror {string.Join(',', plan.Regions.Except([home]))} "
+    /// <summary>The options for a home, and mirrors in the other regions.</summary>
+    public static string PlacementOf(Plan plan, string home, bool isInBundle = false, int maxMirrors = int.MaxValue) =>
+        $"--home {home} --mirror {string.Join(',', plan.Regions.Except([home]).Take(maxMirrors))} "
         + $"--failover {(plan.Has(Feature.AutoFailover) && !(isInBundle && plan.HasBundleOnKafka) ? "auto" : "manual")}";
 
     public async Task RunAsync()
@@ -31,10 +31,15 @@ internal sealed class SetUp(World world, Fed fed)
         }
 
         var regions = PlacementOf(_plan, _plan.Home, isInBundle: true);
-        foreach (var topic in _plan.Topics.Where(static topic => !topic.IsLocal))
+        foreach (var topic in _plan.Topics.Where(static topic => topic is { IsLocal: false, PlainName: null }))
         {
             var isOfClient = _plan.Has(Feature.Policies) && topic == _plan["orders"];
             await (isOfClient ? CreateAsClientAsync(topic) : fed.UntilDoneAsync(CreationOf(topic, _plan, _plan.Home)));
+        }
+
+        if (_plan.Has(Feature.ActiveActive))
+        {
+            await CreateActiveActiveAsync(_plan.Topics.FindAll(static topic => topic.PlainName is not null));
         }
 
         if (_plan.Has(Feature.Bundle))
@@ -42,6 +47,15 @@ internal sealed class SetUp(World world, Fed fed)
             await fed.UntilDoneAsync($"topic create {Plan.SpareTopic} --partitions 1 {regions}");
             await fed.UntilDoneAsync($"bundle create app --prefix {Plan.BundlePrefix} {regions}");
         }
+    }
+
+    private Task CreateActiveActiveAsync(List<TopicPlan> parts)
+    {
+        var writers = parts.ConvertAll(static part => part.FirstHome);
+        var options = _plan.Regions.Except(writers).Select(static region => $"--mirror {region}")
+            .Concat(SettingsOf(parts[0]).Select(static setting => $"--config {setting}"));
+        return fed.UntilDoneAsync($"topic create {Plan.ActiveActiveTopic} --partitions {TopicPlan.Partitions} "
+            + $"--active-active {string.Join(',', writers)} {string.Join(' ', options)}");
     }
 
     /// <summary>The topic gets its mirrors from a policy. Only then can it have the settings that need a mirror.</summary>

@@ -14,7 +14,7 @@ internal sealed class FinalizerPause : IDisposable
     public FinalizerPause()
     {
         Abandon();
-        GC.Collect();
+        GC.Collect(0);
         _paused.Await();
     }
 

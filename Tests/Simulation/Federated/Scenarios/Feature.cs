@@ -34,6 +34,12 @@ internal enum Feature
     // A scenario has these only if its aim names them.
     SlowCopies,
 
+    /// <summary>Two regions write to one topic under the same name.</summary>
+    ActiveActive,
+
+    /// <summary>`orders` begins with one mirror, also in three regions.</summary>
+    OneMirror,
+
     /// <summary>Old disks are from before the first round.</summary>
     OlderDisks,
 

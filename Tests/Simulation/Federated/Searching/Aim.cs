@@ -5,7 +5,7 @@ namespace Tests.Simulation.Federated.Searching;
 
 /// <summary>The features, faults and commands of one protocol. Few kinds meet far more often in a run than many do. Immutable.</summary>
 /// <param name="Always">Each scenario has these.</param>
-/// <param name="Often">A scenario has half of these features. A round has one or two of these faults, and of these commands.</param>
+/// <param name="Often">Most scenarios have most of these features. A round has some of these faults, and of these commands.</param>
 internal sealed record Aim(Enum[] Always, Enum[] Often)
 {
     private Aim(string always, string often)
@@ -22,25 +22,36 @@ internal sealed record Aim(Enum[] Always, Enum[] Often)
 
     public static IReadOnlyList<Aim> Small { get; } =
     [
-        // Moves of topics: mostly without a fault, where more is promised, and with faults.
-        new("MoveTopic", "Transactions Groups ShareGroups OtherDefaults ApacheKafka AppendTime DrainRegion"),
-        new("", "Transactions Groups OtherDefaults ApacheKafka AppendTime SecondGateway SlowLinks MoveTopic DrainRegion CancelMove "
-            + "KillMachine RestartMachine FreezeMachine CutRegion CutIncoming CutLink LateRequests WritesToMirror"),
+        // Moves of topics: without a fault, where more is promised, with faults, and on Apache Kafka.
+        new("MoveTopic", "Transactions LongTransactions Groups ShareGroups OtherDefaults AppendTime DrainRegion"),
+        new("", "Transactions Groups OtherDefaults SecondGateway SlowLinks ActiveActive MoveTopic DrainRegion CancelMove "
+            + "KillMachine RestartMachine FreezeMachine CutRegion CutIncoming CutLink"),
+        new("ApacheKafka", "Groups Bundle AppendTime SecondGateway MoveTopic MoveBundle FreezeMachine LateRequests WritesToMirror"),
 
-        // Failovers: by the operator, automatic ones, and those of a bundle.
-        new("Failover SlowLinks", "Transactions LongTransactions Tiering Compaction Schemas MoveTopic KillRegion CutRegion"),
-        new("AutoFailover", "SlowLinks RpoZero RemoveMirror AddMirror ChangeFailover RemoveRegion KillRegion CutRegion EmptyDisks"),
+        // Failovers by the operator: of records, of open transactions, and of a bundle.
+        new("Failover SlowLinks", "Tiering Compaction Schemas ActiveActive MoveTopic KillRegion CutRegion"),
+        new("Failover MoveTopic Transactions LongTransactions", "SlowLinks Tiering KillRegion CutRegion"),
         new("Bundle Failover SlowLinks", "MoveBundle AlterBundle KillRegion CutRegion EmptyDisks"),
 
+        // Automatic failovers: while the operator changes the topic, and after a mirror has lost its disks.
+        new("AutoFailover", "SlowLinks RpoZero RemoveMirror AddMirror ChangeFailover RemoveRegion KillRegion CutRegion"),
+        new("AutoFailover OneMirror SlowLinks EmptyDisks KillRegion", ""),
+
         // Moves of tenants.
-        new("MoveTenant", "Transactions Groups ShareGroups SlowCopies CleanUpTenant MoveTopic LoseCluster DirectWrites FreezeMachine"),
+        new("MoveTenant", "Transactions Groups ShareGroups SlowCopies CleanUpTenant MoveTopic DirectWrites FreezeMachine"),
+        new("LoseCluster", "Transactions Groups SlowCopies MoveTenant"),
 
         // Lost disks: of a cluster, of one broker, and of the ledger.
-        new("", "SlowLinks Groups ChangeSetting AddPartitions DeleteRecords DeleteTopic OldDisks EmptyDisks"),
-        new("ThreeBrokers Transactions", "TwoReplicas SlowLinks Zones OldDiskOfOne EmptyDiskOfOne"),
+        new("OldDisks", "SlowLinks Groups ChangeSetting AddPartitions DeleteRecords DeleteTopic"),
+        new("EmptyDisks", "SlowLinks Groups Bundle ChangeSetting DeleteRecords DeleteTopic KillRegion CutRegion"),
+        new("ThreeBrokers", "Transactions SlowLinks Zones OldDiskOfOne EmptyDiskOfOne KillMachine FreezeMachine"),
+        new("TwoReplicas OldDiskOfOne", "Transactions SlowLinks"),
         new("OldLedger", "ApacheKafka AppendTime MoveTopic MoveBundle DeleteTopic ChangeSetting"),
 
-        new("SharedTopics SecondCluster", "SlowCopies ShareGroups MoveReader MoveTopic Revoke GrantAgain KillMachine KillRegion"),
+        // Shared topics: while their reader moves, and while their sharing or their home changes.
+        new("SharedTopics SecondCluster SlowCopies MoveReader", "ShareGroups"),
+        new("SharedTopics", "SecondCluster ShareGroups MoveReader MoveTopic Revoke GrantAgain KillMachine KillRegion"),
+
         new("Followers", "SwitchClients SwitchBack DrainClients Drill Failover KillRegion CutRegion FreezeMachine"),
     ];
 
@@ -48,7 +59,7 @@ internal sealed record Aim(Enum[] Always, Enum[] Often)
     public static Aim Anything { get; } = new([], [.. UsualKinds]) { Rounds = [1, 2, 3] };
 
     /// <summary>A scenario has one of these numbers of rounds.</summary>
-    public int[] Rounds { get; init; } = [1, 1, 2];
+    public int[] Rounds { get; init; } = [1, 1, 1, 1, 2];
 
     /// <summary>Whether its scenarios have no other kinds, except those that these need.</summary>
     public bool IsExclusive { get; init; }

@@ -28,20 +28,22 @@ internal sealed class Coverage
 
     /// <summary>The supported pairs that have not met a fault.</summary>
     public IEnumerable<string> MissingPairs => Rows
-        .SelectMany(static row => Features.Where(feature => IsSupported(row, feature)).Select(feature => $"{row}{And}{feature}"))
+        .SelectMany(static row => Features.Where(feature => IsSupported(row, feature)).Select(feature => KeyOf(row, feature)))
         .Where(pair => !_counts.ContainsKey(pair));
 
     public static void CountPairs(Story story, IReadOnlyCollection<Feature> features, IEnumerable<Command> commands)
     {
         foreach (var row in features.Cast<Enum>().Concat(commands.Cast<Enum>()))
         {
-            features.ToList().ForEach(feature => story.Count($"{row}{And}{feature}"));
+            features.ToList().ForEach(feature => story.Count(KeyOf(row, feature)));
         }
     }
 
     public static string KeyOf(string step, Fault fault) => $"step {step} meets {fault}";
 
-    public int TimesMet(string step, Fault fault) => _counts.GetValueOrDefault(KeyOf(step, fault));
+    public static string KeyOf(Enum featureOrCommand, Feature feature) => $"{featureOrCommand}{And}{feature}";
+
+    public int CountOf(string key) => _counts.GetValueOrDefault(key);
 
     public void Add(RunResult run)
     {
@@ -59,7 +61,7 @@ internal sealed class Coverage
         foreach (var row in Rows)
         {
             var cells = Features.Select(feature =>
-                (IsSupported(row, feature) ? $"{_counts.GetValueOrDefault($"{row}{And}{feature}")}" : "-").PadLeft($"{feature}".Length));
+                (IsSupported(row, feature) ? $"{CountOf(KeyOf(row, feature))}" : "-").PadLeft($"{feature}".Length));
             text.AppendLine($"{row,-17}{string.Join(' ', cells)}");
         }
 

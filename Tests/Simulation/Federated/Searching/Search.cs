@@ -10,7 +10,7 @@ namespace Tests.Simulation.Federated.Searching;
 /// <param name="bugs">If there are any, it ends when it has found all.</param>
 internal sealed class Search(IEnumerable<ulong> seeds, Aim? focus, IReadOnlyList<string> bugs, ITestOutputHelper output)
 {
-    /// <summary>Failures are replayed too.</summary>
+    /// <summary>Failures are replayed too, when they have shrunk.</summary>
     private const int RunsPerReplay = 25;
 
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "TestResults", "scenarios");
@@ -54,7 +54,7 @@ internal sealed class Search(IEnumerable<ulong> seeds, Aim? focus, IReadOnlyList
         lock (_gate)
         {
             var isOver = _watch.Elapsed > Duration || HasFoundAll;
-            return !isOver && _seeds.TryDequeue(out var seed) ? ScenarioDraw.Of(seed, focus, Coverage.TimesMet) : null;
+            return !isOver && _seeds.TryDequeue(out var seed) ? ScenarioDraw.Of(seed, focus, Coverage.CountOf) : null;
         }
     }
 
@@ -76,29 +76,46 @@ internal sealed class Search(IEnumerable<ulong> seeds, Aim? focus, IReadOnlyList
                 + $"{run.Failure?.Rule ?? "all rules hold"} after {run.Fingerprints.Count} simulated seconds");
         }
 
-        return (run.Failure is not null || scenario.Seed % RunsPerReplay == 0) && await ExamineAsync(simulator, scenario, run);
+        if (run.Failure is null)
+        {
+            await (scenario.Seed % RunsPerReplay == 0 ? ReplaysAsync(simulator, scenario, run) : Task.CompletedTask);
+            return false;
+        }
+
+        return await ExamineAsync(simulator, scenario, run);
+    }
+
+    private async Task<bool> ReplaysAsync(SimulatorProcess simulator, Scenario scenario, RunResult run)
+    {
+        var difference = run.DifferenceFrom(await simulator.RunAsync(scenario));
+        if (difference is not null)
+        {
+            Report(scenario, run, $"its replay differs: {difference}. {run.Failure?.Message}");
+        }
+
+        return difference is null;
     }
 
     /// <summary>Returns whether planted bugs explain the failure.</summary>
     private async Task<bool> ExamineAsync(SimulatorProcess simulator, Scenario scenario, RunResult run)
     {
-        // A run that has crashed or hung has no packets to compare.
-        var difference = run.Fingerprints.Count == 0 ? "it has not ended" : run.DifferenceFrom(await simulator.RunAsync(scenario));
-        if (difference is not null)
+        // The simulator has crashed or hung.
+        if (run.Fingerprints.Count == 0)
         {
-            Report(scenario, run, $"its replay differs: {difference}. {run.Failure?.Message}");
+            Report(scenario, run, $"it has not ended. {run.Failure!.Message}");
             return false;
         }
 
-        if (run.Failure is null)
-        {
-            return false;
-        }
-
+        var searched = Coverage.ProcessorTime;
         var runs = new ShrinkingRuns(simulator, scenario, run);
         var small = await runs.ShrinkAsync();
         var smallRun = await runs.ResultOfAsync(small);
         output.WriteLine($"Shrunk from {scenario.Size} to {small.Size} faults and commands by {runs}.");
+        if (!await ReplaysAsync(simulator, small, smallRun))
+        {
+            return false;
+        }
+
         if (small.Bugs.Count == 0)
         {
             Report(small, smallRun, smallRun.Failure!.Message);
@@ -113,7 +130,8 @@ internal sealed class Search(IEnumerable<ulong> seeds, Aim? focus, IReadOnlyList
         }
 
         var name = string.Join('+', small.Bugs);
-        output.WriteLine($"Found {name}: {smallRun.Failure!.Message}\n{Store(small, name)}");
+        output.WriteLine($"Found {name} after {searched.TotalSeconds:0} s of a processor: {smallRun.Failure!.Message}");
+        output.WriteLine(Store(small, name));
         lock (_gate)
         {
             MissingBugs.RemoveAll(small.Bugs.Contains);

@@ -47,10 +47,11 @@ internal sealed class ShrinkingRuns(SimulatorProcess simulator, Scenario failed,
     private async Task<Scenario?> ConfirmAsync(Scenario scenario) =>
         await ResultOfAsync(scenario) is var result && result.Failure?.Rule == _rule ? Remember(scenario, result) : null;
 
-    /// <summary>Returns the scenario without the bugs whose code has not run. It has the same result.</summary>
+    /// <summary>Returns the scenario without the rounds and the bugs that its run has not reached. It has the same result.</summary>
     private Scenario Remember(Scenario scenario, RunResult result)
     {
-        var smaller = scenario with { Bugs = [.. scenario.Bugs.Except(result.IdleBugs)] };
+        var rounds = scenario.Rounds.Take(result.Counts.GetValueOrDefault(RunResult.RoundsKey));
+        var smaller = scenario with { Rounds = [.. rounds], Bugs = [.. scenario.Bugs.Except(result.IdleBugs)] };
         _results[$"{smaller}"] = result;
         return smaller;
     }

@@ -55,7 +55,7 @@ public sealed class BridgeFailureTests(BridgeWorld world)
             Assert.Equal(("503 503 unavailable", TimeSpan.FromSeconds(1)), (answer.Error, answer.Headers.RetryAfter?.Delta));
         }
 
-        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(async () => await own.Client.Grpc.ProduceAsync(new() { Topic = topic, Records = { GrpcTests.Of("c") } }))).StatusCode);
+        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(async () => await own.Client.Grpc.ProduceAsync(new() { Topic = topic, Records = { GrpcRecord.Of("c") } }))).StatusCode);
 
         // A browser would not connect again after an error status.
         var stream = await own.Client.GetAsync($"topics/{topic}/records", Events);
@@ -71,7 +71,7 @@ public sealed class BridgeFailureTests(BridgeWorld world)
         using var read = own.Client.Grpc.Read(new() { Topic = topic, Follow = true });
         using var produce = own.Client.Grpc.ProduceStream();
         Assert.True(await events.MoveNextAsync() && await read.ResponseStream.MoveNext());
-        await produce.RequestStream.WriteAsync(new() { Topic = world.NewName("topic"), Records = { GrpcTests.Of("a") } });
+        await produce.RequestStream.WriteAsync(new() { Topic = world.NewName("topic"), Records = { GrpcRecord.Of("a") } });
         Assert.True(await produce.ResponseStream.MoveNext());
 
         await own.Node.EndStreamsAsync();

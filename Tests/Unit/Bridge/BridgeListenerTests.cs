@@ -69,7 +69,7 @@ public sealed class BridgeListenerTests : IDisposable
         using var token = Connect($"Bearer {issuer.Token(expires)}");
         using var certificate = Connect(null, (string)credential["username"]!);
         await password.WriteAsync("orders", "password");
-        await token.Grpc.ProduceAsync(new() { Topic = "orders", Records = { GrpcTests.Of("token") } });
+        await token.Grpc.ProduceAsync(new() { Topic = "orders", Records = { GrpcRecord.Of("token") } });
         Assert.Equal(["password", "token"], (await certificate.ReadAsync("orders")).Values);
 
         using var expired = Connect($"Bearer {issuer.Token(expires - 7200)}");

@@ -18,7 +18,7 @@ public sealed class GrpcConsumeTests(BridgeWorld world)
     {
         await caller.WriteAsync(topic, "before the group");
         using var consumer = await GrpcConsumer.JoinAsync(caller, new() { Topic = topic, Group = topic, MaxOutstandingRecords = 3 });
-        await caller.Grpc.ProduceAsync(new() { Topic = topic, Records = { "abcde".Select(static letter => GrpcTests.Of($"{letter}")) } });
+        await caller.Grpc.ProduceAsync(new() { Topic = topic, Records = { "abcde".Select(static letter => GrpcRecord.Of($"{letter}")) } });
         Assert.Equal("a1 b1 c1", await consumer.TakeAsync(3));
 
         // The answers show that no further record has come meanwhile.

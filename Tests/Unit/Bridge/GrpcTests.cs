@@ -4,6 +4,7 @@ using Grpc.Health.V1;
 using Grpc.Reflection.V1Alpha;
 using Kernel;
 using Protocol.Contracts.Records;
+using static Tests.Unit.Bridge.GrpcRecord;
 using Record = Protocol.Contracts.Records.Record;
 
 namespace Tests.Unit.Bridge;
@@ -93,6 +94,4 @@ public sealed class GrpcTests(BridgeWorld world)
         Assert.True(await reflection.ResponseStream.MoveNext());
         Assert.Contains(RecordService.Descriptor.FullName, reflection.ResponseStream.Current.ListServicesResponse.Service.Select(static service => service.Name));
     }
-
-    internal static NewRecord Of(string value) => new() { Value = ByteString.CopyFromUtf8(value) };
 }

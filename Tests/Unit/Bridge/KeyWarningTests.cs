@@ -52,7 +52,7 @@ public sealed class KeyWarningTests(BridgeWorld world)
     public async Task Grpc_warns_once_in_a_header_or_else_in_a_trailer()
     {
         var topic = await CreateAsync();
-        ProduceRequest Request(string key) => new() { Topic = topic, Records = { GrpcTests.Of("a") }, IdempotencyKey = key };
+        ProduceRequest Request(string key) => new() { Topic = topic, Records = { GrpcRecord.Of("a") }, IdempotencyKey = key };
         using var call = world.Eu.Grpc.ProduceAsync(Request("k"));
         Assert.Single((await call).Results);
         Assert.Equal(KeyWarning.Text, (await call.ResponseHeadersAsync).GetValue(Header));

@@ -224,7 +224,7 @@ public sealed class TenantRulesTests(BridgeWorld world)
             static answer => ReasonOf(answer) ?? Ok,
             async () =>
             {
-                var request = new Protocol.Contracts.Records.ProduceRequest { Topic = topic, Records = { GrpcTests.Of(value) } };
+                var request = new Protocol.Contracts.Records.ProduceRequest { Topic = topic, Records = { GrpcRecord.Of(value) } };
                 var response = Way == Way.Grpc ? await Caller.Grpc.ProduceAsync(request) : await Caller.StreamAsync(request);
                 return response.Error?.Reason ?? (response is { Results: [{ Offset: >= 0 }] } ? Ok : "no offset");
             });

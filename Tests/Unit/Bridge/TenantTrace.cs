@@ -60,7 +60,7 @@ internal sealed partial class TenantTrace(Caller caller, string tenant, string c
         var (answer, expected) = chance.Next(7) switch
         {
             0 => (TextOfAsync(caller.PostAsync($"topics/{stored}/records", marker)), ""),
-            1 => (ProduceAsync(new() { Topic = stored, Records = { GrpcTests.Of(marker) } }), ""),
+            1 => (ProduceAsync(new() { Topic = stored, Records = { GrpcRecord.Of(marker) } }), ""),
             2 => (TextOfAsync(caller.ReadAsync(stored)), ""),
             3 => (ReadAsync(new() { Topic = stored }, static _ => { }), ""),
             4 => (TextOfAsync(caller.ReadAsync(topic, $"from={cursor}")), "invalid_cursor"),
@@ -96,7 +96,7 @@ internal sealed partial class TenantTrace(Caller caller, string tenant, string c
         // There are few keys and values, so that requests are repeated, and keys are used again for other records.
         var (key, value, name) = (chance.Chance(0.5) ? $"{names}-{chance.Next(4)}" : null, $"{marker}{chance.Next(2)}", $"{marker}{chance.Next(3)}");
         (string, string)[] headers = key is null ? [] : [("Idempotency-Key", key)];
-        var record = GrpcTests.Of(value);
+        var record = GrpcRecord.Of(value);
         record.Partition = partition;
         var request = new ProduceRequest { Topic = topic, Records = { record }, IdempotencyKey = key ?? "" };
         var (v2, v3) = ($"{topic}/partitions/{partition}", $"v3/clusters/{cluster}/topics/{topic}/records");

@@ -86,7 +86,7 @@ public sealed class RunningApplicationsTests(BridgeWorld world)
         var (topic, login) = (await world.TopicAsync(1, "--tenant", tenant, "--mirror", "us"), await world.CredentialAsync(tenant));
         var (eu, us) = (world.Connect(login), world.Connect(login, region: 1));
         Task<Reply> WriteAsync(Caller at) => at.PostAsync($"topics/{topic}/records", "a", ("Idempotency-Key", "http"));
-        var keyed = new ProduceRequest { Topic = topic, Records = { GrpcTests.Of("b") }, IdempotencyKey = "grpc" };
+        var keyed = new ProduceRequest { Topic = topic, Records = { GrpcRecord.Of("b") }, IdempotencyKey = "grpc" };
         (await WriteAsync(eu)).Ok();
         var cursor = (await eu.ReadAsync(topic)).Cursor;
         await eu.Grpc.ProduceAsync(keyed);

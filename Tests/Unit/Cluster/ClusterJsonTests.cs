@@ -90,7 +90,7 @@ public class ClusterJsonTests
             new ClusterReply.Operations([new OperationResult("t", 1, ErrorCode.ElectionNotNeeded, "no")]),
             new ClusterReply.Partitions(ErrorCode.StaleBrokerEpoch, [new PartitionResult(Id, 1, ErrorCode.UnknownTopicId, partition, 4)]),
         ];
-        Assert.All(replies, reply => Assert.Empty(Samples.Differences(reply, ClusterJson.ReadReply(ClusterJson.Write(reply)))));
+        Assert.All(replies, reply => Assert.Empty(Differences.Between(reply, ClusterJson.ReadReply(ClusterJson.Write(reply)))));
         Assert.Equal(
             typeof(ClusterReply).GetNestedTypes().Where(t => t != typeof(ClusterReply.Started)).Select(t => t.Name).Order(),
             replies.Select(r => r.GetType().Name).Order());

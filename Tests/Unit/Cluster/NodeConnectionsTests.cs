@@ -32,7 +32,7 @@ public class NodeConnectionsTests
         var folder = Directory.CreateTempSubdirectory("peers-").FullName;
         try
         {
-            var files = TlsTests.NewFiles(folder, certificate);
+            var files = TestCertificates.NewFiles(folder, certificate);
             await using var server = FrameServer.Start(new FrameServerOptions
             {
                 Bind = new IPEndPoint(IPAddress.Loopback, 0),

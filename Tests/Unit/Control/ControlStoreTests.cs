@@ -134,7 +134,7 @@ public sealed class ControlStoreTests : IDisposable
         store.Changed += () => seen.Add(store.Image.Version);
         store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
         store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
-        store.Execute(FederationLedgerTests.Create("a", "eu"));
+        store.Execute(DemoLedger.Create("a", "eu"));
         Assert.Equal([1, 2], seen);
     }
 
@@ -152,7 +152,7 @@ public sealed class ControlStoreTests : IDisposable
         _folder,
         new FederationCommand.JoinRegion(new("eu")),
         new FederationCommand.JoinRegion(new("us")),
-        FederationLedgerTests.Create("b", "eu", "us"),
+        DemoLedger.Create("b", "eu", "us"),
         new FederationCommand.JoinRegion(new("ap")));
 
     private ControlStore Fill()
@@ -160,9 +160,9 @@ public sealed class ControlStoreTests : IDisposable
         var store = ControlStore.Open(_folder, Clock.System);
         store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
         store.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
-        store.Execute(FederationLedgerTests.Create("a", "eu", "us"));
-        store.Execute(FederationLedgerTests.Create("b", "eu", "us"));
-        store.Execute(FederationLedgerTests.Create("c", "us"));
+        store.Execute(DemoLedger.Create("a", "eu", "us"));
+        store.Execute(DemoLedger.Create("b", "eu", "us"));
+        store.Execute(DemoLedger.Create("c", "us"));
         store.Execute(new FederationCommand.DeleteTopic("demo", "a"));
         return store;
     }

@@ -2,13 +2,12 @@ using Federation.Core.Homes;
 using Kernel.Ids;
 using Kernel.Machines;
 using Tests.Unit.Tenancy;
+using static Tests.Unit.Control.DemoLedger;
 
 namespace Tests.Unit.Control;
 
 public class FederationLedgerTests
 {
-    private static readonly Now Now = new(new Instant(0), 1_700_000_000_000);
-
     [Fact]
     public void A_region_keeps_its_slot_for_ever()
     {
@@ -24,7 +23,7 @@ public class FederationLedgerTests
     {
         var ledger = TwoRegions();
         var before = ledger.Image;
-        Assert.Equal(FederationError.None, ledger.Decide(Create("orders", "eu", "us"), Now).Reply.Error);
+        Assert.Equal(FederationError.None, ledger.Decide(Create("orders", "eu", "us"), Today).Reply.Error);
         Assert.Same(before, ledger.Image);
     }
 
@@ -165,28 +164,4 @@ public class FederationLedgerTests
         Assert.Null(ledger.Image.Topics["demo.orders"].Move);
         Assert.Equal(FederationError.None, Do(ledger, create).Error);
     }
-
-    internal static FederationLedger TwoRegions()
-    {
-        var ledger = new FederationLedger();
-        Do(ledger, Join("eu"));
-        Do(ledger, Join("us"));
-        return ledger;
-    }
-
-    internal static FederationReply Do(FederationLedger ledger, FederationCommand command)
-    {
-        var decision = ledger.Decide(command, Now);
-        foreach (var record in decision.Records)
-        {
-            ledger.Apply(record);
-        }
-
-        return decision.Reply;
-    }
-
-    internal static FederationCommand.CreateTopic Create(string name, string home, params string[] mirrors) =>
-        new("demo", name, 3, home, mirrors, new Dictionary<string, string> { ["retention.ms"] = "-1" });
-
-    private static FederationCommand.JoinRegion Join(string region) => new(new RegionId(region));
 }

@@ -21,7 +21,7 @@ public sealed class LedgerCodecTests
         var codec = new ControlCodec();
         var bytes = new System.Buffers.ArrayBufferWriter<byte>();
         codec.WriteImage(bytes, image);
-        Assert.Empty(Samples.Differences(image, codec.ReadImage(bytes.WrittenSpan)));
+        Assert.Empty(Differences.Between(image, codec.ReadImage(bytes.WrittenSpan)));
         Assert.Equal(["B", "a", "a-b", "aa"], codec.ReadImage(bytes.WrittenSpan).Topics.Keys);
     }
 
@@ -62,7 +62,7 @@ public sealed class LedgerCodecTests
             var backup = new ControlBackup(ControlBackup.KnownFormat, "eu", 5, 6, 1, new byte[FederationSecret.Bytes], (FederationImage)Samples.Of(typeof(FederationImage)));
             var file = Path.Combine(folder.FullName, "backup");
             ControlRecovery.Save(backup, file);
-            Assert.Empty(Samples.Differences(backup, ControlRecovery.Load(file)));
+            Assert.Empty(Differences.Between(backup, ControlRecovery.Load(file)));
         }
         finally
         {
@@ -76,7 +76,7 @@ public sealed class LedgerCodecTests
         foreach (var type in KindsOf(typeof(FederationRecord)))
         {
             var record = (FederationRecord)Samples.Of(type);
-            Assert.Empty(Samples.Differences(record, ControlEntry.Decode(ControlEntry.Encode(record))));
+            Assert.Empty(Differences.Between(record, ControlEntry.Decode(ControlEntry.Encode(record))));
         }
     }
 
@@ -86,11 +86,11 @@ public sealed class LedgerCodecTests
         foreach (var type in KindsOf(typeof(FederationCommand)))
         {
             var command = (FederationCommand)Samples.Of(type);
-            Assert.Empty(Samples.Differences(command, PeerCodec.Read(PeerCodec.Write(command, "eu"))));
+            Assert.Empty(Differences.Between(command, PeerCodec.Read(PeerCodec.Write(command, "eu"))));
         }
 
         var reply = (FederationReply)Samples.Of(typeof(FederationReply));
-        Assert.Empty(Samples.Differences(reply, PeerCodec.ReadReply(PeerCodec.Write(reply))));
+        Assert.Empty(Differences.Between(reply, PeerCodec.ReadReply(PeerCodec.Write(reply))));
     }
 
     private static IEnumerable<Type> KindsOf(Type hierarchy)

@@ -53,7 +53,7 @@ public sealed class MachineTlsTests : IDisposable
     {
         using var authority = DevelopmentAuthority.OpenOrCreate(Path.Combine(_folder, "ours"));
         var (server, client) = (Issue(authority, "server", "127.0.0.1"), Issue(authority, "client", "eu"));
-        var (renewed, root) = TlsTests.NewChain(_folder);
+        var (renewed, root) = TestCertificates.NewChain(_folder);
         using var store = ControlStore.Open(Path.Combine(_folder, "ledger"), Clock.System);
         await using var listener = await ListenAsync(store, server with { Authority = root });
         using var channel = new PeerChannel(new Uri($"https://127.0.0.1:{listener.Url.Port}"), new MachineTls(client, NullLogger.Instance).Connect);

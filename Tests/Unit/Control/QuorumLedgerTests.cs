@@ -47,11 +47,11 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
         await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.Status!.Voters.Count == 3 && n.Ledger.Image.Regions.Count == 3));
         var leader = "";
         await Wait.UntilAsync(() => (leader = _nodes.FirstOrDefault(n => n.Value.Ledger.Status!.Role == RaftRole.Leader).Key) is not null);
-        var hotels = FederationLedgerTests.Create("hotels", "eu", "us") with { CommandId = Guid.NewGuid() };
+        var hotels = DemoLedger.Create("hotels", "eu", "us") with { CommandId = Guid.NewGuid() };
         Assert.Equal(FederationError.None, (await _nodes[leader].Ledger.ExecuteAsync(hotels)).Error);
         await StopAsync(leader);
         var left = _nodes.Values.First().Ledger;
-        Assert.Equal(FederationError.None, (await left.ExecuteAsync(FederationLedgerTests.Create("flights", "eu", "us"))).Error);
+        Assert.Equal(FederationError.None, (await left.ExecuteAsync(DemoLedger.Create("flights", "eu", "us"))).Error);
         await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.Image.Topics.ContainsKey("demo.flights")));
 
         // A node repeats a command if the old leader's reply was lost. The new leader knows that the command was carried out.
@@ -124,14 +124,14 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
     {
         if (isOlderVersion)
         {
-            OldLogs.Write(Path.Combine(_folder, "eu"), new FederationCommand.JoinRegion(new("eu")), new FederationCommand.JoinRegion(new("us")), FederationLedgerTests.Create("flights", "eu", "us"));
+            OldLogs.Write(Path.Combine(_folder, "eu"), new FederationCommand.JoinRegion(new("eu")), new FederationCommand.JoinRegion(new("us")), DemoLedger.Create("flights", "eu", "us"));
         }
         else
         {
             using var old = ControlStore.Open(Path.Combine(_folder, "eu"), "eu", Clock.System, NullLogger.Instance);
             old.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
             old.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
-            old.Execute(FederationLedgerTests.Create("flights", "eu", "us"));
+            old.Execute(DemoLedger.Create("flights", "eu", "us"));
         }
 
         var secret = FederationSecret.ReadOrCreate(Path.Combine(_folder, "eu"));

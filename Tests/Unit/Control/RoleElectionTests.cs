@@ -7,7 +7,7 @@ namespace Tests.Unit.Control;
 /// <summary>Which process of a region is active, and when another one takes over.</summary>
 public sealed class RoleElectionTests
 {
-    private readonly FederationLedger _ledger = FederationLedgerTests.TwoRegions();
+    private readonly FederationLedger _ledger = DemoLedger.TwoRegions();
 
     [Fact]
     public void The_only_control_node_of_a_region_claims_nothing_and_works_without_the_ledger()
@@ -46,7 +46,7 @@ public sealed class RoleElectionTests
         foreach (var (node, ms) in new[] { ("a", ofHolder), ("b", ofStandby) })
         {
             var addresses = new Dictionary<string, string> { ["control"] = $"http://{node}:1", ["max-round-trip-ms"] = ms };
-            FederationLedgerTests.Do(_ledger, new FederationCommand.AnnounceNode("eu", node, addresses));
+            DemoLedger.Do(_ledger, new FederationCommand.AnnounceNode("eu", node, addresses));
         }
 
         var (a, b) = (new RoleElection("eu", "a"), new RoleElection("eu", "b"));
@@ -83,8 +83,8 @@ public sealed class RoleElectionTests
         var late = new RoleElection("eu", "a").Release(_ledger.Image)!;
         var again = new RoleElection("eu", "a");
         Assert.True(Step(again, 0));
-        Assert.Equal(FederationError.Conflict, FederationLedgerTests.Do(_ledger, late).Error);
-        FederationLedgerTests.Do(_ledger, again.Release(_ledger.Image)!);
+        Assert.Equal(FederationError.Conflict, DemoLedger.Do(_ledger, late).Error);
+        DemoLedger.Do(_ledger, again.Release(_ledger.Image)!);
         Assert.True(Step(new RoleElection("eu", "b"), 0));
     }
 
@@ -93,7 +93,7 @@ public sealed class RoleElectionTests
     {
         Announce("a");
         Announce("b");
-        FederationLedgerTests.Do(_ledger, new FederationCommand.RemoveNode("eu", "a"));
+        DemoLedger.Do(_ledger, new FederationCommand.RemoveNode("eu", "a"));
         var b = new RoleElection("eu", "b");
         Assert.Equal([false, true, false], [Step(b, 0), Step(b, 6), Step(b, 7)]);
         Assert.NotNull(b.TermOf(_ledger.Image, At(100)));
@@ -103,7 +103,7 @@ public sealed class RoleElectionTests
     public void A_process_that_was_renamed_works_at_once()
     {
         Announce("a");
-        FederationLedgerTests.Do(_ledger, new FederationCommand.AnnounceNode("eu", "b", _ledger.Image.Nodes["eu/a"].Addresses));
+        DemoLedger.Do(_ledger, new FederationCommand.AnnounceNode("eu", "b", _ledger.Image.Nodes["eu/a"].Addresses));
         Assert.NotNull(new RoleElection("eu", "b").TermOf(_ledger.Image, At(0)));
     }
 
@@ -125,7 +125,7 @@ public sealed class RoleElectionTests
     {
         Announce("a");
         var claim = new FederationCommand.ClaimRoles("eu", node, new Dictionary<string, long> { [role] = 0 });
-        Assert.Equal(FederationError.NotFound, FederationLedgerTests.Do(_ledger, claim).Error);
+        Assert.Equal(FederationError.NotFound, DemoLedger.Do(_ledger, claim).Error);
     }
 
     /// <summary>Processes freeze, are cut off, stop and restart; claims and answers are late, lost or repeated; copies of the ledger lag; clocks differ in speed by 20 %.</summary>
@@ -159,7 +159,7 @@ public sealed class RoleElectionTests
             int Later() => tick + 1 + (hasFaults && chance.Chance(0.1) ? chance.Next(80) : chance.Next(3));
             void Send(Process from, FederationCommand.ClaimRoles claim, Instant sent, RoleElection? waiting) => messages.Add((Later(), () =>
             {
-                var isAccepted = FederationLedgerTests.Do(_ledger, claim).Error == FederationError.None;
+                var isAccepted = DemoLedger.Do(_ledger, claim).Error == FederationError.None;
                 var image = _ledger.Image;
                 if (isAccepted && waiting is not null)
                 {
@@ -220,13 +220,13 @@ public sealed class RoleElectionTests
         return takeovers;
     }
 
-    private void Announce(string node, string role = ActiveRoles.Control) => FederationLedgerTests.Do(
+    private void Announce(string node, string role = ActiveRoles.Control) => DemoLedger.Do(
         _ledger, new FederationCommand.AnnounceNode("eu", node, new Dictionary<string, string> { [role] = $"http://{node}:1", ["link"] = $"http://{node}:2" }));
 
     /// <summary>Whether the process sends a claim, and the ledger accepts it.</summary>
     private bool Step(RoleElection election, double seconds)
     {
-        if (election.Next(_ledger.Image, isCurrent: true, static _ => true, At(seconds)) is not { } claim || FederationLedgerTests.Do(_ledger, claim).Error != FederationError.None)
+        if (election.Next(_ledger.Image, isCurrent: true, static _ => true, At(seconds)) is not { } claim || DemoLedger.Do(_ledger, claim).Error != FederationError.None)
         {
             return false;
         }

@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -6,11 +5,9 @@ using Federation.Core.Tenancy.Acls;
 
 namespace Tests.Unit.Control;
 
-/// <summary>Makes values in which every member differs from its default, and lists the differences between two values. For tests that a codec loses nothing.</summary>
+/// <summary>Makes values in which every member differs from its default. For tests that a codec loses nothing.</summary>
 internal static class Samples
 {
-    private const BindingFlags Everything = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
-
     /// <summary>A value of the type with one element in every collection. Throws for a type that it cannot fill: add a case for that type.</summary>
     public static object Of(Type type, string name = "x")
     {
@@ -27,29 +24,6 @@ internal static class Samples
             : type.IsArray ? ArrayOf(type.GetElementType()!, name)
             : type.IsGenericType ? CollectionOf(type, name)
             : ObjectOf(type);
-    }
-
-    /// <summary>The paths of all fields and elements in which two values differ.</summary>
-    public static IEnumerable<string> Differences(object? a, object? b, string path = "")
-    {
-        if (a is null || b is null || a.GetType() != b.GetType())
-        {
-            return a is null && b is null ? [] : a is IEnumerable && b is IEnumerable && a is not string ? Elements(a, b, path) : [$"{path}: {a ?? "null"} became {b ?? "null"}"];
-        }
-
-        return a is string || a.GetType().IsPrimitive || a.GetType().IsEnum || a is Guid ? (a.Equals(b) ? [] : [$"{path}: {a} became {b}"])
-            : a is IEnumerable ? Elements(a, b, path)
-            : FieldsOf(a.GetType()).SelectMany(field => Differences(field.GetValue(a), field.GetValue(b), $"{path}.{field.Name.Split('<', '>').Last(static part => part.Length > 0 && part != "k__BackingField")}"));
-    }
-
-    /// <summary>Fields instead of properties, so that private state is compared too.</summary>
-    private static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? [] : type.GetFields(Everything | BindingFlags.DeclaredOnly).Concat(FieldsOf(type.BaseType));
-
-    private static IEnumerable<string> Elements(object a, object b, string path)
-    {
-        var (first, second) = (((IEnumerable)a).Cast<object?>().ToList(), ((IEnumerable)b).Cast<object?>().ToList());
-        return first.Count != second.Count ? [$"{path}: {first.Count} elements became {second.Count}"]
-            : first.Zip(second).SelectMany((pair, i) => Differences(pair.First, pair.Second, $"{path}[{i}]"));
     }
 
     private static Array ArrayOf(Type element, string name)

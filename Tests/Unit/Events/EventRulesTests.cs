@@ -92,7 +92,7 @@ public sealed class EventRulesTests
         var snapshot = new System.Buffers.ArrayBufferWriter<byte>();
         new ControlCodec().WriteImage(snapshot, _image);
         var first = _image.Events.Waiting[0];
-        Assert.Empty(Samples.Differences(_image.Events, new ControlCodec().ReadImage(snapshot.WrittenSpan).Events));
+        Assert.Empty(Differences.Between(_image.Events, new ControlCodec().ReadImage(snapshot.WrittenSpan).Events));
         _image = backup;
         Run(Create("acme"), new FederationCommand.ConfirmEvents(first.Id));
         Assert.Equal(first.Sequence, Assert.Single(_image.Events.Waiting).Sequence);

@@ -5,7 +5,7 @@ using Federation.Core.Tenancy;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
-using Tests.Unit.Node;
+using Tests.Unit.Transport;
 
 namespace Tests.Unit.Gateway;
 
@@ -45,7 +45,7 @@ public class DoorTests
     {
         await using var broker = new FakeBroker();
         await using var door = await Door.OpenAsync(broker);
-        await BrokerNodeTests.SendRawAsync(door.Node.EndPoint.Port, -1);
+        await Frames.SendLengthAsync(door.Node.EndPoint.Port, -1);
         using var metrics = new StringWriter();
         door.Node.WriteMetrics(metrics);
         Assert.Contains("\nfederation_gateway_bad_requests_total 1\n", metrics.ToString(), StringComparison.Ordinal);

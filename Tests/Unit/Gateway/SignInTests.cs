@@ -122,7 +122,7 @@ public sealed class SignInTests : IAsyncDisposable
         var folder = Directory.CreateTempSubdirectory("tls-").FullName;
         try
         {
-            var server = TlsTests.NewFiles(folder, "localhost");
+            var server = TestCertificates.NewFiles(folder, "localhost");
             await StartAsync(listener: new() { Bind = new(IPAddress.Loopback, 0), Tls = new TlsServer(new() { Certificates = [server], Logger = NullLogger.Instance }), IsOpen = true });
             using var socket = new System.Net.Sockets.TcpClient();
             await socket.ConnectAsync(_node.EndPoint);
@@ -143,8 +143,8 @@ public sealed class SignInTests : IAsyncDisposable
         var folder = Directory.CreateTempSubdirectory("mtls-").FullName;
         try
         {
-            var server = TlsTests.NewFiles(folder, "localhost");
-            var client = TlsTests.NewFiles(folder, "acme.alice");
+            var server = TestCertificates.NewFiles(folder, "localhost");
+            var client = TestCertificates.NewFiles(folder, "acme.alice");
             var tls = new TlsServer(new() { Certificates = [server], ClientCa = client.Certificate, RequiresClientCertificate = true, Logger = NullLogger.Instance });
             await StartAsync(listener: new() { Bind = new(IPAddress.Loopback, 0), Tls = tls, ByCertificate = true });
             using var pem = X509Certificate2.CreateFromPemFile(client.Certificate, client.Key);
@@ -154,7 +154,7 @@ public sealed class SignInTests : IAsyncDisposable
             Assert.Equal("acme.t", ((MetadataRequest)Assert.Single(_broker.RequestsOf(ApiKey.Metadata), r => r.Version == 1).Message).Topics![0].Name);
 
             // A certificate that the authority did not sign. In TLS 1.3, the client's first read reports the refusal.
-            var other = TlsTests.NewFiles(folder, "globex.bob");
+            var other = TestCertificates.NewFiles(folder, "globex.bob");
             using var unknown = X509Certificate2.CreateFromPemFile(other.Certificate, other.Key);
             await Assert.ThrowsAnyAsync<Exception>(async () =>
             {
@@ -203,7 +203,7 @@ public sealed class SignInTests : IAsyncDisposable
         var folder = Directory.CreateTempSubdirectory("access-").FullName;
         try
         {
-            var files = TlsTests.NewFiles(folder, "localhost");
+            var files = TestCertificates.NewFiles(folder, "localhost");
             var listener = new SignInListener { Bind = new(IPAddress.Loopback, 0), Tls = new TlsServer(new() { Certificates = [files], Logger = NullLogger.Instance }) };
             await StartAsync(listener: listener, maxSession: TimeSpan.FromSeconds(4));
             var access = new BrokerAccess { Tls = new TlsClient(null, files.Certificate), User = "acme.alice", Password = "secret", Mechanism = mechanism };
@@ -219,7 +219,7 @@ public sealed class SignInTests : IAsyncDisposable
 
             var wrong = options with { Access = access with { Password = "wrong" } };
             Assert.Contains("invalid user name or password", (await Assert.ThrowsAsync<IOException>(() => FrameClient.ConnectAsync("localhost", _node.EndPoint.Port, wrong))).Message, StringComparison.Ordinal);
-            var other = TlsTests.NewFiles(folder, "other.example");
+            var other = TestCertificates.NewFiles(folder, "other.example");
             var untrusted = options with { Access = access with { Tls = new TlsClient(null, other.Certificate) } };
             Assert.Contains("not signed by an authority", (await Assert.ThrowsAnyAsync<IOException>(() => FrameClient.ConnectAsync("localhost", _node.EndPoint.Port, untrusted))).Message, StringComparison.Ordinal);
         }

@@ -91,7 +91,7 @@ public sealed class GroupRegionsTests : IAsyncLifetime
 
         var back = await region.CallGroupsAsync(new GroupCall.Append(new("t", 1), [record]), CancellationToken.None);
         Assert.All([((GroupCall.Append)received[0]).Records[0], back.Page!.Records[0]], copy => Assert.True(copy.Value.SequenceEqual(record.Value)));
-        Assert.Empty(Samples.Differences(answer with { Page = new([record with { Value = null }], 5) }, back with { Page = back.Page with { Records = [back.Page.Records[0] with { Value = null }] } }));
+        Assert.Empty(Differences.Between(answer with { Page = new([record with { Value = null }], 5) }, back with { Page = back.Page with { Records = [back.Page.Records[0] with { Value = null }] } }));
 
         GroupCall[] calls =
         [
@@ -101,7 +101,7 @@ public sealed class GroupRegionsTests : IAsyncLifetime
         foreach (var call in calls)
         {
             await region.CallGroupsAsync(call, CancellationToken.None);
-            Assert.Empty(Samples.Differences(call, received[^1]));
+            Assert.Empty(Differences.Between(call, received[^1]));
         }
     }
 

@@ -9,7 +9,7 @@ public sealed class LeaseRulesTests
 {
     private static readonly RegionId Eu = new("eu");
     private static readonly RegionId Us = new("us");
-    private readonly FederationLedger _ledger = FederationLedgerTests.TwoRegions();
+    private readonly FederationLedger _ledger = DemoLedger.TwoRegions();
 
     public LeaseRulesTests()
     {
@@ -126,7 +126,7 @@ public sealed class LeaseRulesTests
 
     private FederationReply Do(FederationCommand command, bool mayFail = false)
     {
-        var reply = FederationLedgerTests.Do(_ledger, command);
+        var reply = DemoLedger.Do(_ledger, command);
         Assert.True(mayFail || reply.Error == FederationError.None, reply.Message);
         return reply;
     }

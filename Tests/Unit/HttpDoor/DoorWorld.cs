@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -82,7 +83,7 @@ internal sealed class DoorWorld : IAsyncDisposable
         var world = new DoorWorld(control, registries, regions, door);
 
         // The door's own first round may still be under way, and a verdict of it would come in the middle of a test.
-        await Wait.UntilAsync(() => PassingTests.Metric(world, "federation_frontdoor_probe_rounds_total{region=\"eu\"}") >= 2, "the first probes did not end");
+        await Wait.UntilAsync(() => world.Metric("federation_frontdoor_probe_rounds_total{region=\"eu\"}") >= 2, "the first probes did not end");
         return world;
     }
 
@@ -105,6 +106,14 @@ internal sealed class DoorWorld : IAsyncDisposable
         await stream.WriteAsync(Encoding.Latin1.GetBytes(request));
         using var reader = new StreamReader(stream, Encoding.UTF8);
         return await reader.ReadToEndAsync().WaitAsync(TimeSpan.FromSeconds(60));
+    }
+
+    public long Metric(string name)
+    {
+        var writer = new StringWriter();
+        Door.WriteMetrics(writer, "region=\"eu\"");
+        var line = Assert.Single(writer.ToString().Split('\n'), line => line.StartsWith(name + " ", StringComparison.Ordinal));
+        return long.Parse(line[(name.Length + 1)..], CultureInfo.InvariantCulture);
     }
 
     public async ValueTask DisposeAsync()

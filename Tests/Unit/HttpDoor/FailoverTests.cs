@@ -25,10 +25,10 @@ public class FailoverTests
         await Wait.UntilAsync(() => !IsEuIn(world), "a refused connection takes no registry out");
         Assert.Equal((200, "us"), await world.SendAsync("POST", "/registry/x", new StringContent("body")));
         Assert.Equal("body", world.Us.Requests.Last().Body);
-        Assert.Equal(1, PassingTests.Metric(world, "federation_frontdoor_retries_total{region=\"eu\"}"));
+        Assert.Equal(1, world.Metric("federation_frontdoor_retries_total{region=\"eu\"}"));
         await Wait.UntilAsync(
-            () => PassingTests.Metric(world, "federation_frontdoor_failovers_total{region=\"eu\"}") == 2, "two answers of us are not counted");
-        Assert.Equal(0, PassingTests.Metric(world, "federation_frontdoor_registry_healthy{region=\"eu\",registry=\"eu\"}"));
+            () => world.Metric("federation_frontdoor_failovers_total{region=\"eu\"}") == 2, "two answers of us are not counted");
+        Assert.Equal(0, world.Metric("federation_frontdoor_registry_healthy{region=\"eu\",registry=\"eu\"}"));
 
         await world.Eu.StartAsync();
         Assert.Equal((200, "us"), await world.SendAsync("GET", "/registry/x"));
@@ -136,7 +136,7 @@ public class FailoverTests
         using var head = await world.Http.SendAsync(new HttpRequestMessage(HttpMethod.Head, "/registry/x"));
         Assert.Equal(503, (int)head.StatusCode);
         Assert.Equal((200, "control"), await world.SendAsync("GET", "/v1/topics"));
-        Assert.Equal(4, PassingTests.Metric(world, "federation_frontdoor_unavailable_total{region=\"eu\",route=\"registry\"}"));
+        Assert.Equal(4, world.Metric("federation_frontdoor_unavailable_total{region=\"eu\",route=\"registry\"}"));
 
         await world.Control.StopAsync();
         using var problem = await world.Http.GetAsync("/v1/topics");

@@ -21,7 +21,7 @@ public sealed class HttpsTests : IDisposable
     [Fact]
     public async Task Clients_get_the_same_answers_with_and_without_TLS()
     {
-        var files = TlsTests.NewFiles(_folder, "localhost");
+        var files = TestCertificates.NewFiles(_folder, "localhost");
         var certificates = new TlsServer(new TlsServerOptions { Certificates = [files], Logger = NullLogger.Instance });
         var bind = new IPEndPoint(IPAddress.Loopback, Ports.Free());
         await using var world = await DoorWorld.OpenAsync(options => options with { Https = (bind, listen => MachineTls.Encrypt(listen, certificates)) });
@@ -58,7 +58,7 @@ public sealed class HttpsTests : IDisposable
     [Fact]
     public async Task The_control_API_learns_the_certificate_of_an_operator()
     {
-        var (server, client) = (TlsTests.NewFiles(_folder, "localhost"), TlsTests.NewFiles(_folder, "vera"));
+        var (server, client) = (TestCertificates.NewFiles(_folder, "localhost"), TestCertificates.NewFiles(_folder, "vera"));
         var certificates = new TlsServer(new TlsServerOptions { Certificates = [server], ClientCa = client.Certificate, Logger = NullLogger.Instance });
         var bind = new IPEndPoint(IPAddress.Loopback, Ports.Free());
         byte[] secret = [1, 2, 3];

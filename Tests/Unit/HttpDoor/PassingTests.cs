@@ -265,20 +265,12 @@ public class PassingTests
         {
             // A request is counted once its answer has left.
             var name = $"federation_frontdoor_requests_total{{region=\"eu\",{labels}}}";
-            await Wait.UntilAsync(() => Metric(world, name) == 1, $"{name} is {Metric(world, name)}");
+            await Wait.UntilAsync(() => world.Metric(name) == 1, $"{name} is {world.Metric(name)}");
         }
 
-        Assert.Equal(1, Metric(world, "federation_frontdoor_registry_healthy{region=\"eu\",registry=\"us\"}"));
-        Assert.Equal(0, Metric(world, "federation_frontdoor_failovers_total{region=\"eu\"}"));
+        Assert.Equal(1, world.Metric("federation_frontdoor_registry_healthy{region=\"eu\",registry=\"us\"}"));
+        Assert.Equal(0, world.Metric("federation_frontdoor_failovers_total{region=\"eu\"}"));
     }
 
     private static string[] Segments(string target) => [.. target.Split('?')[0].Split('/').Select(Uri.UnescapeDataString)];
-
-    internal static long Metric(DoorWorld world, string name)
-    {
-        var writer = new StringWriter();
-        world.Door.WriteMetrics(writer, "region=\"eu\"");
-        var line = Assert.Single(writer.ToString().Split('\n'), line => line.StartsWith(name + " ", StringComparison.Ordinal));
-        return long.Parse(line[(name.Length + 1)..], CultureInfo.InvariantCulture);
-    }
 }

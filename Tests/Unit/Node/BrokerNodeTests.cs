@@ -79,19 +79,8 @@ public sealed class BrokerNodeTests : IDisposable
     public async Task Frames_that_the_transport_refuses_are_counted(int length)
     {
         await using var node = await BrokerNode.StartAsync(Options());
-        await SendRawAsync(node.EndPoints[0].Port, length);
+        await Frames.SendLengthAsync(node.EndPoints[0].Port, length);
         Assert.Equal(1, node.Metrics.Refused);
-    }
-
-    /// <summary>Sends a frame's length, and returns when the server has closed the connection.</summary>
-    internal static async Task SendRawAsync(int port, int length)
-    {
-        using var client = new TcpClient();
-        await client.ConnectAsync(IPAddress.Loopback, port);
-        var bytes = new byte[4];
-        BinaryPrimitives.WriteInt32BigEndian(bytes, length);
-        await client.GetStream().WriteAsync(bytes);
-        Assert.Equal(0, await client.GetStream().ReadAsync(bytes));
     }
 
     [Fact]
@@ -151,7 +140,7 @@ public sealed class BrokerNodeTests : IDisposable
     public async Task A_listener_that_requires_certificates_serves_records_to_machines_that_have_one_and_closes_other_connections()
     {
         var files = Directory.CreateDirectory(Path.Combine(_directory, "files")).FullName;
-        var (server, machine) = (TlsTests.NewFiles(files, "localhost"), TlsTests.NewFiles(files, "machine"));
+        var (server, machine) = (TestCertificates.NewFiles(files, "localhost"), TestCertificates.NewFiles(files, "machine"));
         var tls = new TlsServer(new() { Certificates = [server], ClientCa = machine.Certificate, RequiresClientCertificate = true, Logger = NullLogger.Instance });
         var options = Options();
         await using var node = await BrokerNode.StartAsync(options with { Listeners = [options.Listeners[0] with { Tls = tls }] });

@@ -34,7 +34,7 @@ public class RaftMessageCodecTests
 
     [Fact]
     public void What_was_written_is_read() =>
-        Message.Sample(message => Assert.Empty(Samples.Differences(message, RaftMessageCodec.Read(Encode(message)))), iter: 3000);
+        Message.Sample(message => Assert.Empty(Differences.Between(message, RaftMessageCodec.Read(Encode(message)))), iter: 3000);
 
     [Fact]
     public void Other_bytes_are_refused() => Gen.Select(Message, Gen.Int[0, 200], Gen.Byte, Gen.Int[0, 200]).Sample((message, at, value, cut) =>

@@ -109,7 +109,7 @@ public sealed class ColdAnswerTests : IDisposable
 
     private async Task ServeAsync(string path, IExternalBytes records, Func<Task, FrameClient, Task> meanwhile)
     {
-        var files = TlsTests.NewFiles(_folder, "localhost");
+        var files = TestCertificates.NewFiles(_folder, "localhost");
         await using var server = FrameServer.Start(new FrameServerOptions
         {
             Bind = new IPEndPoint(IPAddress.Loopback, 0),

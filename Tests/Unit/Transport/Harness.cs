@@ -226,6 +226,17 @@ internal static class Frames
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
+    /// <summary>Sends a frame's length, and returns when the server has closed the connection.</summary>
+    public static async Task SendLengthAsync(int port, int length)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, port);
+        var bytes = new byte[4];
+        BinaryPrimitives.WriteInt32BigEndian(bytes, length);
+        await client.GetStream().WriteAsync(bytes);
+        Assert.Equal(0, await client.GetStream().ReadAsync(bytes));
+    }
+
     /// <summary>A frame with its length: the number, then so many bytes of a pattern.</summary>
     public static byte[] Bytes(int number, int patternBytes = 0)
     {

@@ -46,7 +46,7 @@ public sealed class InnerClientTests : IDisposable
     public async Task A_server_with_TLS_serves_no_client_without_it()
     {
         var folder = Directory.CreateTempSubdirectory("inner-");
-        var tls = new TlsServer(new() { Certificates = [TlsTests.NewFiles(folder.FullName, "localhost")], Logger = _log });
+        var tls = new TlsServer(new() { Certificates = [TestCertificates.NewFiles(folder.FullName, "localhost")], Logger = _log });
         await using (var server = FrameServer.Start(Options(Frames.Echo) with { Tls = tls }))
         {
             await using var client = await ConnectAsync(server);
@@ -60,7 +60,7 @@ public sealed class InnerClientTests : IDisposable
     public async Task With_TLS_both_sides_check_certificates_as_over_a_socket()
     {
         var folder = Directory.CreateTempSubdirectory("inner-");
-        TlsCertificateFiles New(string name) => TlsTests.NewFiles(folder.FullName, name);
+        TlsCertificateFiles New(string name) => TestCertificates.NewFiles(folder.FullName, name);
         var (own, known, stranger) = (New("localhost"), New("known"), New("stranger"));
         var tls = new TlsServer(
             new() { Certificates = [own], ClientCa = known.Certificate, RequiresClientCertificate = true, Logger = _log });

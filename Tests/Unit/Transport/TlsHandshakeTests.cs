@@ -23,14 +23,14 @@ public sealed class TlsHandshakeTests : IDisposable
     public async Task The_event_loop_serves_other_clients_during_a_step_of_a_handshake()
     {
         var log = new BlockingLog();
-        var files = TlsTests.NewFiles(_folder, _host);
+        var files = TestCertificates.NewFiles(_folder, _host);
         using var loops = new EventLoops(1);
         await using var server = FrameServer.Start(Options(new() { Certificates = [files], Logger = log }) with { Loops = loops });
         await using var connected = await ConnectAsync(server);
         await EchoAsync(connected);
 
         // The server looks for changed files in a handshake, at most once a second, and logs that it has found some.
-        TlsTests.NewFiles(_folder, _host, files);
+        TestCertificates.NewFiles(_folder, _host, files);
         var connecting = Task.CompletedTask;
         try
         {
@@ -55,7 +55,7 @@ public sealed class TlsHandshakeTests : IDisposable
     public async Task A_session_is_resumed_unless_the_server_asks_for_client_certificates(bool asks)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "whether the runtime's client resumes a session depends on the system");
-        var files = TlsTests.NewFiles(_folder, _host);
+        var files = TestCertificates.NewFiles(_folder, _host);
         await using var server = FrameServer.Start(Options(new() { Certificates = [files], ClientCa = asks ? files.Certificate : null, Logger = _log }));
 
         // In a resumed session, the server does not send its certificate, which has more than 300 bytes.
@@ -69,7 +69,7 @@ public sealed class TlsHandshakeTests : IDisposable
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux has more than one loopback address by default");
         const int Limit = Limits.ManyConnectionsPerAddress + 2;
         await using var server = FrameServer.Start(
-            Options(new() { Certificates = [TlsTests.NewFiles(_folder, _host)], Logger = _log }) with { ExpectsFloods = true, MaxTlsBeforeSignIn = Limit });
+            Options(new() { Certificates = [TestCertificates.NewFiles(_folder, _host)], Logger = _log }) with { ExpectsFloods = true, MaxTlsBeforeSignIn = Limit });
         await using var signingIn = await ConnectAsync(server);
         List<RawPeer> flood = [.. Enumerable.Range(1, Limit - 1).Select(_ => new RawPeer(server))];
         try
@@ -94,7 +94,7 @@ public sealed class TlsHandshakeTests : IDisposable
     [Fact]
     public async Task A_server_that_stops_closes_the_connections_in_a_handshake()
     {
-        await using var server = FrameServer.Start(Options(new() { Certificates = [TlsTests.NewFiles(_folder, _host)], Logger = _log }));
+        await using var server = FrameServer.Start(Options(new() { Certificates = [TestCertificates.NewFiles(_folder, _host)], Logger = _log }));
         using RawPeer silent = new(server), slow = new(server);
         await Wait.UntilAsync(() => server.ConnectionCount == 2);
         slow.Send([0x16, 3, 1]);

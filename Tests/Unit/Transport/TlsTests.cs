@@ -112,7 +112,7 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task Each_cluster_has_its_own_certificates_which_may_be_texts()
     {
-        var (client, root) = NewChain(_folder);
+        var (client, root) = TestCertificates.NewChain(_folder);
         await using var server = Start(Requiring(root));
         ClusterAddress Trusting(string authority) =>
             new([]) { Access = new() { Tls = TlsClient.FromPem(File.ReadAllText(authority), File.ReadAllText(client.Certificate), File.ReadAllText(client.Key)) } };
@@ -131,7 +131,7 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task A_client_sends_the_intermediate_certificates_of_its_file()
     {
-        var (client, root) = NewChain(_folder);
+        var (client, root) = TestCertificates.NewChain(_folder);
         await using var server = Start(Requiring(root));
         await using var connection = await ConnectAsync(server, client);
         using var answer = await connection.SendAsync(Frames.Writer(1), 1);
@@ -264,53 +264,7 @@ public sealed class TlsTests : IDisposable
         return FrameClient.ConnectAsync("localhost", server.EndPoint.Port, new FrameClientOptions { ClientId = "test", Access = access });
     }
 
-    /// <summary>A certificate that an intermediate one has signed, with both in its file, and the file of the root certificate.</summary>
-    internal static (TlsCertificateFiles Files, string Root) NewChain(string folder)
-    {
-        var today = new DateTimeOffset(DateTime.UtcNow.Date, TimeSpan.Zero);
-        using var root = Issue("root", issuer: null);
-        using var intermediate = Issue("intermediate", root);
-        using var client = Issue("client", intermediate);
-        using var key = client.GetECDsaPrivateKey()!;
-        var files = new TlsCertificateFiles(Path.Combine(folder, "client.crt"), Path.Combine(folder, "client.key"));
-        var rootFile = Path.Combine(folder, "root.crt");
-        File.WriteAllText(files.Key, key.ExportPkcs8PrivateKeyPem());
-        File.WriteAllText(files.Certificate, $"{client.ExportCertificatePem()}\n{intermediate.ExportCertificatePem()}\n");
-        File.WriteAllText(rootFile, root.ExportCertificatePem());
-        return (files, rootFile);
-
-        X509Certificate2 Issue(string name, X509Certificate2? issuer)
-        {
-            using var pair = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            var request = new CertificateRequest($"CN={name}", pair, HashAlgorithmName.SHA256);
-            request.CertificateExtensions.Add(
-                new X509BasicConstraintsExtension(certificateAuthority: name != "client", hasPathLengthConstraint: false, pathLengthConstraint: 0, critical: true));
-            if (issuer is null)
-            {
-                return request.CreateSelfSigned(today.AddDays(-1), today.AddDays(2));
-            }
-
-            using var issued = request.Create(issuer, today.AddDays(-1), today.AddDays(2), RandomNumberGenerator.GetBytes(16));
-            return issued.CopyWithPrivateKey(pair);
-        }
-    }
-
-    private TlsCertificateFiles NewFiles(string host, TlsCertificateFiles? replaced = null) => NewFiles(_folder, host, replaced);
-
-    /// <summary>Makes a self-signed certificate and its key.</summary>
-    internal static TlsCertificateFiles NewFiles(string folder, string host, TlsCertificateFiles? replaced = null)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={host}", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(host);
-        request.CertificateExtensions.Add(names.Build());
-        using var certificate = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-        var files = replaced ?? new(Path.Combine(folder, $"{host}.crt"), Path.Combine(folder, $"{host}.key"));
-        File.WriteAllText(files.Key, key.ExportPkcs8PrivateKeyPem());
-        File.WriteAllText(files.Certificate, certificate.ExportCertificatePem());
-        return files;
-    }
+    private TlsCertificateFiles NewFiles(string host, TlsCertificateFiles? replaced = null) => TestCertificates.NewFiles(_folder, host, replaced);
 
     private sealed class Echo(bool closeAfter) : IConnectionHandler
     {

@@ -7,7 +7,7 @@ namespace Tests.Unit.WriteGuards;
 /// <summary>A ledger with the topic orders, whose home eu and mirror us are on Apache Kafka.</summary>
 internal sealed class KafkaLedger : IFederationView
 {
-    private readonly FederationLedger _ledger = FederationLedgerTests.TwoRegions();
+    private readonly FederationLedger _ledger = DemoLedger.TwoRegions();
     private FederationImage? _moved;
 
     public KafkaLedger()

@@ -15,7 +15,7 @@ public sealed class ApacheKafkaTests(ApacheKafka kafka)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_hung_broker_costs_its_own_partitions_alone()
     {
         kafka.Need();
@@ -49,7 +49,7 @@ public sealed class ApacheKafkaTests(ApacheKafka kafka)
     }
 
     /// <summary>Apache Kafka answers a throttled fetch without partitions. Java clients discard the whole fetch response if one partition is missing.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_throttled_broker_does_not_cost_the_records_of_others()
     {
         kafka.Need();
@@ -184,7 +184,7 @@ public sealed class ApacheKafkaTests(ApacheKafka kafka)
     }
 
     /// <summary>Operators decide on a failover by the mirror's status. So the status must tell a source that does not respond from one that has no new records.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_mirror_says_within_seconds_that_its_source_is_silent()
     {
         kafka.Need();

@@ -22,11 +22,11 @@ public sealed class BrokerFaultsTests(ITestOutputHelper output)
     [InlineData(Fault.CutOff, Explicit = true)]
     [InlineData(Fault.CannotSend, Explicit = true)]
     [InlineData(Fault.CannotReceive, Explicit = true)]
-    [InlineData(Fault.ControllerCutOff)]
+    [InlineData(Fault.ControllerCutOff, Explicit = true)]
     [InlineData(Fault.Paused)]
     [InlineData(Fault.SlowDisk, Explicit = true)]
     [InlineData(Fault.FullDisk, Explicit = true)]
-    [InlineData(Fault.FailingDisk)]
+    [InlineData(Fault.FailingDisk, Explicit = true)]
     public async Task The_others_continue_and_the_broker_comes_back(Fault fault)
     {
         // A follower with a slow disk leaves the ISR only if it is further behind than this.

@@ -70,7 +70,7 @@ public sealed class BrokersTests(ITestOutputHelper output)
         output.WriteLine($"controller killed, time until a topic is created: {Durations.Describe(changes)}");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Below_the_minimum_ISR_writes_are_refused_until_the_replica_is_back()
     {
         const string single = "single";

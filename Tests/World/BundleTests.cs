@@ -12,7 +12,7 @@ public sealed class BundleTests
 {
     private const int Conflict = 5;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_bundle_adopts_the_topics_of_its_application_and_moves_as_one_unit()
     {
         await using var regions = TestFederation.OfSingleMachines("eu", "us", "ap");

@@ -38,7 +38,7 @@ public sealed class ClientsTests(TwoRegions world)
         return SameInBothRegionsAsync("jsconfluent", new ScriptClient(RealParts.Program("node"), "kafkajs_client.mjs", new Dictionary<string, string> { ["KAFKA_JS"] = "confluent" }));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task Java_console_tools()
     {
         RealParts.Program("java");

@@ -118,7 +118,7 @@ public sealed class FailoverTests
         await Wait.UntilClientSeesAsync(() => ReadAll(regions.Gateway("us"), "orders").Exists(static record => record.Value == "after"), Limit, () => regions.Output);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_frozen_home_acknowledges_nothing_after_another_region_took_over()
     {
         await using var regions = await WithAutomaticFailoverAsync();

@@ -31,7 +31,7 @@ public sealed class GatewaysTests(TwoGateways region, ITestOutputHelper output) 
         Assert.Empty(load.ConsumerErrors);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Java()
     {
         RealParts.Program("java");

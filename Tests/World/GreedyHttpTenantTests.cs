@@ -25,7 +25,7 @@ public sealed class GreedyHttpTenantTests(GreedyHttpTenantTests.SmallProcess pro
     private static readonly byte[] DenseBody = ListOf("records", 8, $$"""{"value":{{Dense}}}""");
     private static readonly ProduceRequest Large = RequestOf(8, new() { Value = ByteString.CopyFrom(new byte[990_000]) });
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Bodies_with_millions_of_values_are_stored()
     {
         using var client = await process.ConnectAsync();
@@ -35,7 +35,7 @@ public sealed class GreedyHttpTenantTests(GreedyHttpTenantTests.SmallProcess pro
         Assert.Equal([HttpStatusCode.OK], answers.Except([HttpStatusCode.ServiceUnavailable]));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Idle_streams_do_not_keep_their_records()
     {
         using var client = await process.ConnectAsync();

@@ -8,7 +8,7 @@ namespace Tests.World;
 /// <summary>Ids do not repeat when a region loses its disk or its last records, and readers notice which records are gone.</summary>
 public sealed class IdentityTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_producer_in_a_region_with_a_new_disk_is_not_taken_for_an_earlier_one()
     {
         await using var regions = TestFederation.OfSingleMachines("eu", "us");
@@ -22,7 +22,7 @@ public sealed class IdentityTests
         Assert.Equal(Values("before", 3).Concat(Values("after", 3)), Replicas.ReadAll(regions.Gateway("eu"), "orders", 1).Select(static record => record.Value));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task After_a_failover_no_schema_id_repeats_and_the_readers_in_the_old_home_continue_with_the_new_records()
     {
         await using var regions = TestFederation.OfSingleMachines("us", "eu");

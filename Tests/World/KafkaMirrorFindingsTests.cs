@@ -14,7 +14,7 @@ public sealed class KafkaMirrorFindingsTests(ApacheKafka kafka)
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
 
     /// <summary>An old disk does this to the successor of a deleted topic.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Gateways_hide_another_topic_that_has_the_name_of_a_mirror()
     {
         kafka.Need();
@@ -57,7 +57,7 @@ public sealed class KafkaMirrorFindingsTests(ApacheKafka kafka)
         }
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_member_that_keeps_the_commits_of_another_region_out_is_reported()
     {
         kafka.Need();

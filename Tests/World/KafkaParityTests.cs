@@ -24,7 +24,7 @@ public sealed class KafkaParityTests
         Assert.Equal("ids 1100, listed 1, replicas 3, first offset 0", await java);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_compacted_topic_shows_no_empty_batches_after_restarts()
     {
         var folder = Directory.CreateTempSubdirectory("federation-parity-").FullName;

@@ -12,7 +12,7 @@ public sealed class LastCopyTests
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
 
     /// <summary>The steps share one federation, in which the default cluster of eu keeps records for ever.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Records_survive_other_defaults_and_the_loss_of_either_cluster_of_a_move()
     {
         await using var federation = new TestFederation(RegionPlan.Single("eu").WithCluster("second"), RegionPlan.Single("us"))
@@ -51,7 +51,7 @@ public sealed class LastCopyTests
     }
 
     /// <summary>The disk also has a copy of the ledger. Only one of the topics has later records than the disk.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task An_old_disk_brings_no_old_retention_back()
     {
         await using var federation = new TestFederation(RegionPlan.Single("eu"), RegionPlan.Single("us")) { HasTls = false };
@@ -107,7 +107,7 @@ public sealed class LastCopyTests
         Assert.Contains("eu has records at offset 0 that us lacks", verified.Text, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_intact_broker_keeps_and_reports_what_a_leader_with_an_old_disk_lacks()
     {
         await using var federation = new TestFederation(RegionPlan.Of("eu", gateways: 1)) { HasTls = false };

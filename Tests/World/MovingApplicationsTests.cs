@@ -10,7 +10,7 @@ public sealed class MovingApplicationsTests
 {
     private static string[] Job => JavaProgram.CommandOf(Path.Combine(ScriptClient.Folder, "transactions", "Checkpoints.java"));
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_planned_move_waits_for_transactions_or_names_them()
     {
         var job = Job;
@@ -34,7 +34,7 @@ public sealed class MovingApplicationsTests
         await MoveJobAsync(regions, job, "output", "topic", "move", "output", "--to", "us");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Groups_continue_at_their_last_commit_in_a_region_that_still_has_their_former_members()
     {
         GroupProtocol[] protocols = [GroupProtocol.Classic, GroupProtocol.Consumer];

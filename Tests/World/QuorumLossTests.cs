@@ -14,7 +14,7 @@ public sealed class QuorumLossTests(ThreeRegions world) : IClassFixture<ThreeReg
     /// <summary>So many records take a writer some seconds. Meanwhile, a topic that accepts writes gets records from its writers too.</summary>
     private const int Many = 1000;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Without_a_majority_no_home_moves_and_only_topics_with_automatic_failover_accept_no_writes()
     {
         const string manual = "manual";

@@ -33,7 +33,7 @@ public sealed class RegistryRestartTests
     }
 
     /// <summary>A record is longer than its schema, here twice: each quotation mark and backslash is escaped. Kafka's default takes one of 1 MiB.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_longest_schema_is_read_in_every_region()
     {
         await using var federation = new FederationProcess(["eu", "us"]);

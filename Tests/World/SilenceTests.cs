@@ -10,7 +10,7 @@ public sealed class SilenceTests
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(60) };
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Silent_clients_are_let_go_and_the_federations_own_parts_connect_again()
     {
         await using var federation = new FederationProcess(["eu", "us"], "--set", "connections.max.idle.ms=1000");

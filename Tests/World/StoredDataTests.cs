@@ -24,8 +24,8 @@ public sealed class StoredDataTests
     /// <summary>The control ledger as a backup, and as a node of a control quorum stores it.</summary>
     private static readonly (string Backup, string Quorum) Copies = ("control.backup", "control-quorum");
 
-    /// <summary>Only .ci/long reads these. CI reads the formats before and after them.</summary>
-    private static readonly string[] Between = ["format-2", "format-2-brokers", "format-3"];
+    /// <summary>Only .ci/long reads these. CI reads one archive of each release.</summary>
+    private static readonly string[] Between = ["format-2-brokers", "format-3", "format-3-brokers"];
 
     public static IEnumerable<TheoryDataRow<string>> Formats =>
         Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stored"), "*.tar.gz")
@@ -57,7 +57,7 @@ public sealed class StoredDataTests
     /// <summary>These archives are from the releases themselves. The script beside them reads everything, and then writes.</summary>
     [Theory]
     [InlineData("d0d43aa")]
-    [InlineData("a2b5186")]
+    [InlineData("a2b5186", Explicit = true)]
     [InlineData("0d9d5c4", Explicit = true)]
     [InlineData("a166259", Explicit = true)]
     public async Task The_archive_of_a_release_gives_the_lines_that_the_release_gave(string release)
@@ -76,7 +76,7 @@ public sealed class StoredDataTests
             $"missing:\n{string.Join('\n', expected.Except(lines))}\nunexpected:\n{string.Join('\n', lines.Except(expected))}");
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("format-3")]
     public async Task Committed_offsets_and_schemas_survive_the_log_cleaner(string format)
     {

@@ -71,7 +71,7 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
     }
 
     /// <summary>The application reads another tenant's topic, and counts only the committed records.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task With_the_policy_the_topics_of_an_application_are_mirrored_without_a_further_command()
     {
         RealParts.Program("javac");

@@ -34,7 +34,7 @@ public sealed class TenantsTests
         Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(http, "acme.app:wrong", HttpMethod.Get, $"{federation.Url("eu")}/registry/subjects")).Status);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_home_of_a_tenants_schemas_moves_with_its_topics()
     {
         await using var federation = new FederationProcess(["eu", "us"]);
@@ -103,7 +103,7 @@ public sealed class TenantsTests
     }
 
     /// <summary>Kafka does not tell '.' from '_' in topics, so a topic that the cluster has already keeps a tenant's log from being made.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_tenant_whose_log_cannot_be_made_takes_no_other_tenants_registry_away()
     {
         var file = Path.Combine(Path.GetTempPath(), $"tenants-{Guid.NewGuid():N}.json");

@@ -8,7 +8,7 @@ using Protocol.Wire;
 namespace Broker.Node.Apis;
 
 /// <summary>Fetch (key 1), versions 4 to 18, with long polls and incremental sessions. The work is done by <see cref="FetchOperation"/>.</summary>
-public sealed class FetchApi : IApi
+internal sealed class FetchApi : IApi
 {
     private readonly RequestPool<FetchOperation> _operations;
 

@@ -12,7 +12,7 @@ namespace Federation.Core.ApacheKafka;
 /// <param name="Generation">Which of the producer ids for markers is in use.</param>
 /// <param name="Count">The number of the last marker with this id.</param>
 /// <param name="Epoch">Its producer epoch.</param>
-public readonly record struct GapMarkers(int Generation, int Count, int Epoch)
+internal readonly record struct GapMarkers(int Generation, int Count, int Epoch)
 {
     /// <summary>The producer id of the batches that links write. The ids for markers follow. No broker or gateway gives out such ids.</summary>
     public const long RecordsProducerId = 0x7FED_0A11_0000_0000;

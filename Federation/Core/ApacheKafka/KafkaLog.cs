@@ -14,7 +14,7 @@ namespace Federation.Core.ApacheKafka;
 /// <param name="Batches">Whole batches of another log, without open and aborted transactions. They may begin with records that this log has: its last one is compared.</param>
 /// <param name="From">Where the caller knows this log to end. From there on, the batches are all that the other log has.</param>
 /// <param name="LogStart">The other log has no records before this offset.</param>
-public sealed record KafkaAppend(IReadOnlyList<ReadOnlyMemory<byte>> Batches, long From, long LogStart)
+internal sealed record KafkaAppend(IReadOnlyList<ReadOnlyMemory<byte>> Batches, long From, long LogStart)
 {
     public bool IsCompacted { get; init; }
 
@@ -30,7 +30,7 @@ public sealed record KafkaAppend(IReadOnlyList<ReadOnlyMemory<byte>> Batches, lo
 /// accepted only once, and only after the write before it: batches by their sequence numbers, and markers as <see cref="GapMarkers"/> says. All writers continue from what the
 /// broker reports, so neither a delayed request nor a second link process shifts an offset. A client's write does, and stops the log. One append at a time. Pure.
 /// </summary>
-public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partition)
+internal sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partition)
 {
     private const short ProduceVersion = 13;
     private const short MarkersVersion = 1;

@@ -9,7 +9,7 @@ namespace SchemaRegistry.Core.JsonSchema;
 /// JSON Schema as a schema language of the registry: drafts 4, 6, 7, 2019-09 and 2020-12, with Confluent's verdicts and texts. Regular expressions
 /// are matched in linear time, and references are looked for among those of the registry alone.
 /// </summary>
-public sealed class JsonSchemaLanguage : ISchemaLanguage
+internal sealed class JsonSchemaLanguage : ISchemaLanguage
 {
     // What the comparison itself could not do; Confluent's words for it, and no name of a difference.
     private const string Failure = "COMPARISON_FAILED";

@@ -13,7 +13,7 @@ public enum CompatibilityLevel
 }
 
 /// <summary>The names of <see cref="CompatibilityLevel"/> on the wire, and what each asks for.</summary>
-public static class CompatibilityLevels
+internal static class CompatibilityLevels
 {
     public static string Name(this CompatibilityLevel level) => level switch
     {

@@ -4,7 +4,7 @@ namespace SchemaRegistry.Core.Subjects;
 /// Patterns of subjects: names, or beginnings of names with a star at the end. Decides what they cover in the time that it takes to find a word in a
 /// sorted list, because an exporter has up to a thousand and asks for each subject. Does not change.
 /// </summary>
-public sealed class SubjectPatterns
+internal sealed class SubjectPatterns
 {
     /// <summary>Patterns without a star.</summary>
     private readonly HashSet<string> _names;

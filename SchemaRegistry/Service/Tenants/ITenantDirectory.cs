@@ -74,7 +74,7 @@ public enum RegistryOperation
 }
 
 /// <summary>All or nothing.</summary>
-public sealed class OpenRights : ITenantRights
+internal sealed class OpenRights : ITenantRights
 {
     public static readonly OpenRights All = new(true);
     public static readonly OpenRights None = new(false);

@@ -34,7 +34,7 @@ internal sealed record FailoverRecord(string Context, long FencingEpoch) : Regis
 internal sealed record ImportMarkRecord(string Name, long? Value) : RegistryRecord;
 
 /// <summary>How far an exporter has come; null when it is gone. Ours.</summary>
-public sealed record ExporterProgressRecord(string Name, ExporterProgress? Progress) : RegistryRecord;
+internal sealed record ExporterProgressRecord(string Name, ExporterProgress? Progress) : RegistryRecord;
 
 /// <summary>An exporter, or its end. Ours: Confluent keeps them elsewhere.</summary>
-public sealed record ExporterRecord(string Name, Exporter? Exporter) : RegistryRecord;
+internal sealed record ExporterRecord(string Name, Exporter? Exporter) : RegistryRecord;

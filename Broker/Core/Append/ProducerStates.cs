@@ -278,12 +278,23 @@ public sealed class ProducerStates
     public int Expire(long nowMs)
     {
         var silentMs = Expiration.Ticks / TimeSpan.TicksPerMillisecond;
-        var silent = SilentIn(_keys).Concat(SilentIn(_producers)).Where(static entry => entry.OpenTransactionOffset < 0).ToList();
-        silent.ForEach(Forget);
-        return silent.Count;
+        return ExpireIn(_keys) + ExpireIn(_producers);
 
-        IEnumerable<ProducerEntry> SilentIn(LinkedList<ProducerEntry> order) =>
-            order.TakeWhile(entry => nowMs - entry.LastSeenMs >= silentMs);
+        int ExpireIn(LinkedList<ProducerEntry> order)
+        {
+            var count = 0;
+            for (var node = order.First; node is not null && nowMs - node.Value.LastSeenMs >= silentMs;)
+            {
+                (var entry, node) = (node.Value, node.Next);
+                if (entry.OpenTransactionOffset < 0)
+                {
+                    Forget(entry);
+                    count++;
+                }
+            }
+
+            return count;
+        }
     }
 
     /// <summary>Forgets the batches that reach an offset, because the log is truncated there.</summary>

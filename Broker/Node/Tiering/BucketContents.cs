@@ -18,15 +18,14 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
     // By default, the bucket has each record after 7 days (segment.ms). So older transactions are whole.
     private const int DaysOfTransactions = 8;
 
-    // A home that repairs itself asks for its topics, and does not need to know of transactions.
-    private bool _findsTransactions;
-
     /// <param name="topics">Null for all.</param>
     public async Task<List<BucketTopic>> ReadAsync(IEnumerable<Guid>? topics)
     {
-        _findsTransactions = topics is null;
         var ids = topics?.Distinct() ?? (await store.ListFoldersAsync(RemoteKeys.Topics, cancel).ConfigureAwait(false)).Select(RemoteKeys.TopicOf).OfType<Guid>();
-        return [.. (await ForEachAsync([.. ids], ReadAsync).ConfigureAwait(false)).OfType<BucketTopic>()];
+
+        // A home that repairs itself asks for its topics, and does not need to know of transactions.
+        var found = await ForEachAsync([.. ids], id => ReadAsync(id, findsTransactions: topics is null)).ConfigureAwait(false);
+        return [.. found.OfType<BucketTopic>()];
     }
 
     private static BucketTopic Describe(Guid topicId, List<(int Index, RemoteManifest? Manifest, BucketPartition Described)> found)
@@ -63,13 +62,14 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
         [.. (await store.ListFoldersAsync(folder, cancel).ConfigureAwait(false)).Select(RemoteKeys.NumberOf).OfType<int>().Distinct().OrderDescending()];
 
     /// <summary>The last generation that has objects; null if there is none that the cluster is not deleting.</summary>
-    private async Task<BucketTopic?> ReadAsync(Guid topicId)
+    private async Task<BucketTopic?> ReadAsync(Guid topicId, bool findsTransactions)
     {
         var retired = RemoteGenerations.RetiredOf(image, topicId) ?? -1;
         foreach (var generation in (await NumbersAsync(RemoteKeys.Folder(topicId)).ConfigureAwait(false)).Where(generation => generation > retired))
         {
             var partitions = (await NumbersAsync($"{RemoteKeys.Folder(topicId)}{generation}/").ConfigureAwait(false)).FindAll(static index => index < Limits.MaxPartitionsPerRequest);
-            var found = await ForEachAsync(partitions, index => ReadAsync(new RemoteLogId(topicId, generation, index))).ConfigureAwait(false);
+            var found = await ForEachAsync(partitions, index => ReadAsync(new RemoteLogId(topicId, generation, index), findsTransactions))
+                .ConfigureAwait(false);
             if (Array.Exists(found, static partition => partition.Manifest is not null || partition.Described.IsDamaged))
             {
                 return Describe(topicId, [.. found]);
@@ -79,7 +79,7 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
         return null;
     }
 
-    private async Task<(int Index, RemoteManifest? Manifest, BucketPartition Described)> ReadAsync(RemoteLogId log)
+    private async Task<(int Index, RemoteManifest? Manifest, BucketPartition Described)> ReadAsync(RemoteLogId log, bool findsTransactions)
     {
         var (manifest, version) = await new ManifestObjects(log, store).LoadAsync(cancel).ConfigureAwait(false);
         if (manifest is null || version is null)
@@ -114,7 +114,7 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
             // A log can continue only where an index has the producers' state, or can be computed.
             var usable = manifest.Segments.LastOrDefault(segment => keys.Contains(RemoteKeys.Records(log, segment.Name)) || keys.Contains(RemoteKeys.Index(log, segment.Name)));
             described.EndOffset = usable?.EndOffset ?? manifest.StartOffset;
-            described.HasTransactions = _findsTransactions && await HasTransactionsAsync(manifest, keys).ConfigureAwait(false);
+            described.HasTransactions = findsTransactions && await HasTransactionsAsync(manifest, keys).ConfigureAwait(false);
         }
 
         return (log.Partition, manifest, described);

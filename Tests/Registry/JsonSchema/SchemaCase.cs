@@ -9,7 +9,7 @@ namespace Tests.Registry.JsonSchema;
 /// </summary>
 public sealed record SchemaCase(string Name, string Original, string Update, IReadOnlyList<ResolvedReference> References, Direction There, Direction Back)
 {
-    public static readonly JsonSchemaLanguage Language = new();
+    internal static readonly JsonSchemaLanguage Language = new();
 
     public static IReadOnlyList<SchemaCase> All { get; } = Read();
 

@@ -61,9 +61,9 @@ internal sealed class FailoverReadiness(MirrorReports reports)
         foreach (var mirrors in partitions)
         {
             // A home that has not been promoted has acknowledged nothing, and links do not follow it yet.
-            if (RpoRules.Applies(topic.Configs) && !topic.IsStartUnknown && mirrors.All(static mirror => mirror.SourceLogEnd < 0))
+            if (!topic.IsStartUnknown && mirrors.All(static mirror => mirror.SourceLogEnd < 0))
             {
-                return $"no mirror of {topic.Name} has heard from {topic.Home} since its link started, so rpo.max may not hold";
+                return $"no mirror of {topic.Name} has heard from {topic.Home} since its link started, so none knows what it lacks";
             }
 
             var needed = mirrors.Max(static mirror => mirror.IsFilling ? mirror.SourceLogEnd : mirror.CopyLogEnd);

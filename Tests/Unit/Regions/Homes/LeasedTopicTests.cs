@@ -35,6 +35,14 @@ public sealed class LeasedTopicTests
         Assert.Equal(!failsOver, lost.Problems.Any(static problem => problem.Contains("--accept-loss", StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public void Without_an_rpo_control_also_waits_for_a_mirror_that_has_not_heard_from_the_home()
+    {
+        var readiness = new FailoverReadiness(new([(Us, [_link! with { SourceLogEnd = -1, CopyLogEnd = 0, IsFilling = true }], null)]));
+        var topic = _ledger.Orders with { Configs = _ledger.Orders.Configs.Clear() };
+        Assert.Contains("since its link started", readiness.WhyNot(topic), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(false, "us")]
     [InlineData(true, "eu")]

@@ -76,9 +76,9 @@ public static class ForkRules
     }
 
     internal static Decision<FederationRecord, FederationReply> Decide(
-        FederatedTopic topic, FederationCommand.OfMove command, Now now) => command switch
+        FederationImage image, FederatedTopic topic, FederationCommand.OfMove command, Now now) => command switch
     {
-        FederationCommand.SettleFork settle => Settle(topic, settle, now),
+        FederationCommand.SettleFork settle => Settle(image, topic, settle, now),
         FederationCommand.NoteReconciled note
             => Find(topic, note.Fork) is { State: ForkState.Reconciling } fork && fork.Reconciled.All(range => range.Partition != note.Range.Partition)
                 && (note.Read is null || !fork.Waiting().Any(range => IsOutside(range, note.Read)))
@@ -107,7 +107,8 @@ public static class ForkRules
         _ => topic,
     };
 
-    private static Decision<FederationRecord, FederationReply> Settle(FederatedTopic topic, FederationCommand.SettleFork settle, Now now)
+    private static Decision<FederationRecord, FederationReply> Settle(
+        FederationImage image, FederatedTopic topic, FederationCommand.SettleFork settle, Now now)
     {
         if (Find(topic, settle.Fork) is not { } fork)
         {
@@ -129,6 +130,7 @@ public static class ForkRules
 
             (ForkState.Kept, false) when topic.IsSchemaLog =>
                 Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
+            (ForkState.Kept, false) when WhySchemasFirst(image, topic, fork) is { } first => Refuse(FederationError.Conflict, first),
             (ForkState.Kept, false) when topic.IsCompacted() && !KnowsNewerKeys(topic) => Refuse(
                 FederationError.Invalid,
                 $"topic {topic.Name} is compacted and has a replica on Apache Kafka, so the fork's old values would replace newer ones. "
@@ -163,6 +165,14 @@ public static class ForkRules
     /// tombstones while a fork waits, and cannot append only at a given offset.
     /// </summary>
     internal static bool KnowsNewerKeys(FederatedTopic topic) => topic is { KafkaReplicas.IsEmpty: true, IsRebuilt: false };
+
+    /// <summary>The region of a fork may also be the only one with the schemas of its records. Null if it keeps none.</summary>
+    private static string? WhySchemasFirst(FederationImage image, FederatedTopic topic, TopicFork fork) =>
+        SchemaCoverage.LogOf(image, topic.Tenant) is { } log
+        && log.Forks.FirstOrDefault(other => other.Region == fork.Region && other.Waiting().Count > 0) is { } schemas
+            ? $"its records may need schemas that only {fork.Region} has. "
+                + $"Restore these first with `fed moves reconcile {Health.Phrases.Arguments(log, KeyOf(log, schemas))}`"
+            : null;
 
     /// <summary>Of the forks that one failover has left, the longer one has the later records.</summary>
     private static TopicFork? NewerFork(FederatedTopic topic, TopicFork fork)

@@ -43,7 +43,8 @@ internal static class MoveRules
                 FederationCommand.NoteForkEnds ends => ForkRules.Decide(image, topic, ends),
                 FederationCommand.NoteReturned returned => LossRules.ShowsLostData(image, topic, returned)
                     ? image.ClusterOf(returned.Region, topic.Tenant).HasLostData(Unchanged(topic)) : Unchanged(topic),
-                FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded => ForkRules.Decide(topic, command, now),
+                FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded =>
+                    ForkRules.Decide(image, topic, command, now),
                 FederationCommand.RaiseEpoch => RepairRules.Decide(image, topic, command, now),
                 FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => RepairRules.Decide(image, topic, command, now),
                 FederationCommand.NoteFormerMirror former => Removal.MirrorRemovalRules.Decide(topic, former),

@@ -43,7 +43,7 @@ internal sealed class LastCopy(
         {
             var why = read.Failure?.Message ?? "the tenant's cluster has changed";
             yield return new Fail($"{cluster} may have the only copy of records: {why}. "
-                + $"If the other cluster is lost, {HowToTakeOver(tenant, cluster)} continues with this copy");
+                + $"If the other cluster is lost, {HowToTakeOver(tenant, cluster)} continues with this copy.");
         }
 
         all.RequireLeaders();

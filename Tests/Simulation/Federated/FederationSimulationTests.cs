@@ -48,6 +48,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
         }
 
         Assert.NotNull(scenario.Breaks);
+        output.WriteLine($"With {string.Join(" and ", scenario.Bugs)} planted, the run has to break {scenario.Breaks}.");
         foreach (var timing in Enumerable.Range(scenario.Timing, MaxTimings))
         {
             var run = await simulator.RunAsync(scenario with { Timing = timing });

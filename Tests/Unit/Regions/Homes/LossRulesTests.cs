@@ -169,6 +169,22 @@ public sealed class LossRulesTests
     }
 
     [Fact]
+    public void Records_of_a_fork_are_not_appended_before_the_schemas_that_their_region_keeps()
+    {
+        _ledger.Do(new FederationCommand.CreateTopic("demo", "_schemas", 1, "eu", ["us"], new Dictionary<string, string>()));
+        AddFork("_schemas");
+        AddFork("orders");
+        var append = new FederationCommand.SettleFork("demo", "orders", "fork", Discard: false);
+        Assert.Contains("may need schemas that only eu has", _ledger.Do(append).Message, StringComparison.Ordinal);
+
+        _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: false));
+        Assert.Equal(FederationError.Conflict, _ledger.Do(append).Error);
+
+        _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: true));
+        Assert.Equal(FederationError.None, _ledger.Do(append).Error);
+    }
+
+    [Fact]
     public void A_fork_of_schemas_is_left_to_the_registry_because_it_would_ignore_appended_records()
     {
         _ledger.Do(new FederationCommand.CreateTopic("demo", "_schemas", 1, "eu", ["us"], new Dictionary<string, string>()));

@@ -85,7 +85,7 @@ public class CleaningRulesTests
         var reconcile = new FederationCommand.SettleFork("demo", "orders", shorter, Discard: false);
         Assert.Contains($"{longer} may have newer values", ledger.Do(reconcile).Message, StringComparison.Ordinal);
 
-        var (records, _) = ForkRules.Decide(ledger.Orders, reconcile with { Fork = longer }, now: default);
+        var (records, _) = ForkRules.Decide(ledger.Image, ledger.Orders, reconcile with { Fork = longer }, now: default);
         Assert.True(Assert.Single(records).NeedsSafeDefaults);
     }
 

@@ -45,7 +45,8 @@ public sealed class GroupAdminTests : IDisposable
         var peers = new PeerOptions { Ledger = store, Region = () => us, Secret = default, Logger = NullLogger.Instance };
         await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, Ports.Free()), peers, secure: null, CancellationToken.None);
         using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(server.Url), Clock.System);
-        Assert.Empty(Differences.Between(us.Groups, (await region.ReadGroupsAsync(tenant: null, name: null, CancellationToken.None)).Groups));
+        Assert.Empty(
+            Differences.Between(us.Groups, (await region.ReadGroupsAsync(tenant: null, name: null, CancellationToken.None)).Groups));
         Assert.Equal("audit", Assert.Single((await region.ReadGroupsAsync("globex", "audit", CancellationToken.None)).Groups).Name);
     }
 

@@ -124,7 +124,8 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
     {
         if (isOlderVersion)
         {
-            OldLogs.Write(Path.Combine(_folder, "eu"), new FederationCommand.JoinRegion(new("eu")), new FederationCommand.JoinRegion(new("us")), DemoLedger.Create("flights", "eu", "us"));
+            OldLogs.Write(Path.Combine(_folder, "eu"), new FederationCommand.JoinRegion(new("eu")),
+                new FederationCommand.JoinRegion(new("us")), DemoLedger.Create("flights", "eu", "us"));
         }
         else
         {

@@ -226,7 +226,8 @@ public sealed class RoleElectionTests
     /// <summary>Whether the process sends a claim, and the ledger accepts it.</summary>
     private bool Step(RoleElection election, double seconds)
     {
-        if (election.Next(_ledger.Image, isCurrent: true, static _ => true, At(seconds)) is not { } claim || DemoLedger.Do(_ledger, claim).Error != FederationError.None)
+        if (election.Next(_ledger.Image, isCurrent: true, static _ => true, At(seconds)) is not { } claim
+            || DemoLedger.Do(_ledger, claim).Error != FederationError.None)
         {
             return false;
         }

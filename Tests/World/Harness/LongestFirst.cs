@@ -11,7 +11,8 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Longest =
     [
-        $".{nameof(RegionContainersTests)} ", nameof(TwoRegions), nameof(ApacheKafka), $".{nameof(DifferTests)} ", $".{nameof(FailoverTests)} ", $".{nameof(StoredDataTests)} ",
+        $".{nameof(RegionContainersTests)} ", nameof(TwoRegions), nameof(ApacheKafka), $".{nameof(DifferTests)} ",
+        $".{nameof(FailoverTests)} ", $".{nameof(StoredDataTests)} ",
         $".{nameof(SharedCopyTests)} ", nameof(TenantRegions), $".{nameof(TieredStorageTests)} ",
         $".{nameof(UpgradeTests)} ", $".{nameof(MigrationTests)} ", $".{nameof(KafkaMirrorsTests)} ", $".{nameof(RemovalTests)} ",
         $".{nameof(LoseARegionTests)} ",

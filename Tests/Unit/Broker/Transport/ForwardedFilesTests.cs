@@ -254,7 +254,9 @@ public sealed class ForwardedFilesTests : IAsyncDisposable
             answer.Own(reply);
             return new Answer(answer);
         },
-        isEncrypted ? new TlsServer(new() { Certificates = [TestCertificates.NewFiles(_folder, "localhost")], Logger = new LogLines() }) : null,
+        isEncrypted
+            ? new TlsServer(new() { Certificates = [TestCertificates.NewFiles(_folder, "localhost")], Logger = new LogLines() })
+            : null,
         inMemory: false);
 
     private FrameServer Start(Func<ReceivedFrame, ValueTask<Answer>> handle, TlsServer? tls, bool inMemory = true) => FrameServer.Start(new FrameServerOptions

@@ -69,7 +69,8 @@ public sealed class TlsHandshakeTests : IDisposable
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux has more than one loopback address by default");
         const int Limit = Limits.ManyConnectionsPerAddress + 2;
         await using var server = FrameServer.Start(
-            Options(new() { Certificates = [TestCertificates.NewFiles(_folder, _host)], Logger = _log }) with { ExpectsFloods = true, MaxTlsBeforeSignIn = Limit });
+            Options(new() { Certificates = [TestCertificates.NewFiles(_folder, _host)], Logger = _log })
+                with { ExpectsFloods = true, MaxTlsBeforeSignIn = Limit });
         await using var signingIn = await ConnectAsync(server);
         List<RawPeer> flood = [.. Enumerable.Range(1, Limit - 1).Select(_ => new RawPeer(server))];
         try
@@ -94,7 +95,8 @@ public sealed class TlsHandshakeTests : IDisposable
     [Fact]
     public async Task A_server_that_stops_closes_the_connections_in_a_handshake()
     {
-        await using var server = FrameServer.Start(Options(new() { Certificates = [TestCertificates.NewFiles(_folder, _host)], Logger = _log }));
+        await using var server = FrameServer.Start(
+            Options(new() { Certificates = [TestCertificates.NewFiles(_folder, _host)], Logger = _log }));
         using RawPeer silent = new(server), slow = new(server);
         await Wait.UntilAsync(() => server.ConnectionCount == 2);
         slow.Send([0x16, 3, 1]);

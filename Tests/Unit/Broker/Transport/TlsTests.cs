@@ -264,7 +264,8 @@ public sealed class TlsTests : IDisposable
         return FrameClient.ConnectAsync("localhost", server.EndPoint.Port, new FrameClientOptions { ClientId = "test", Access = access });
     }
 
-    private TlsCertificateFiles NewFiles(string host, TlsCertificateFiles? replaced = null) => TestCertificates.NewFiles(_folder, host, replaced);
+    private TlsCertificateFiles NewFiles(string host, TlsCertificateFiles? replaced = null) =>
+        TestCertificates.NewFiles(_folder, host, replaced);
 
     private sealed class Echo(bool closeAfter) : IConnectionHandler
     {

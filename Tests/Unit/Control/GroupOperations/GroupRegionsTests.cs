@@ -91,7 +91,9 @@ public sealed class GroupRegionsTests : IAsyncLifetime
 
         var back = await region.CallGroupsAsync(new GroupCall.Append(new("t", 1), [record]), CancellationToken.None);
         Assert.All([((GroupCall.Append)received[0]).Records[0], back.Page!.Records[0]], copy => Assert.True(copy.Value.SequenceEqual(record.Value)));
-        Assert.Empty(Differences.Between(answer with { Page = new([record with { Value = null }], 5) }, back with { Page = back.Page with { Records = [back.Page.Records[0] with { Value = null }] } }));
+        Assert.Empty(Differences.Between(
+            answer with { Page = new([record with { Value = null }], 5) },
+            back with { Page = back.Page with { Records = [back.Page.Records[0] with { Value = null }] } }));
 
         GroupCall[] calls =
         [

@@ -55,7 +55,8 @@ public sealed class BridgeFailureTests(BridgeWorld world)
             Assert.Equal(("503 503 unavailable", TimeSpan.FromSeconds(1)), (answer.Error, answer.Headers.RetryAfter?.Delta));
         }
 
-        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(async () => await own.Client.Grpc.ProduceAsync(new() { Topic = topic, Records = { GrpcRecord.Of("c") } }))).StatusCode);
+        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(async () =>
+            await own.Client.Grpc.ProduceAsync(new() { Topic = topic, Records = { GrpcRecord.Of("c") } }))).StatusCode);
 
         // A browser would not connect again after an error status.
         var stream = await own.Client.GetAsync($"topics/{topic}/records", Events);

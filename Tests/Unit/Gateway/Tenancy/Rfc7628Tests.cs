@@ -90,7 +90,8 @@ public sealed class Rfc7628Tests
         {
             var listener = new SignInListener { Bind = new(IPAddress.Parse(address), 9093) };
             Assert.Equal(takesTokens, listener.TakesTokens);
-            var tls = new TlsServer(new() { Certificates = [TestCertificates.NewFiles(folder, "localhost")], Logger = NullLogger.Instance });
+            var tls = new TlsServer(
+                new() { Certificates = [TestCertificates.NewFiles(folder, "localhost")], Logger = NullLogger.Instance });
             Assert.True((listener with { Tls = tls }).TakesTokens);
         }
         finally

@@ -83,7 +83,8 @@ internal sealed class DoorWorld : IAsyncDisposable
         var world = new DoorWorld(control, registries, regions, door);
 
         // The door's own first round may still be under way, and a verdict of it would come in the middle of a test.
-        await Wait.UntilAsync(() => world.Metric("federation_frontdoor_probe_rounds_total{region=\"eu\"}") >= 2, "the first probes did not end");
+        await Wait.UntilAsync(() => world.Metric("federation_frontdoor_probe_rounds_total{region=\"eu\"}") >= 2,
+            "the first probes did not end");
         return world;
     }
 

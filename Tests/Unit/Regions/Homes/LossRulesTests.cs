@@ -171,10 +171,13 @@ public sealed class LossRulesTests
     [Fact]
     public void Records_of_a_fork_are_not_appended_before_the_schemas_that_their_region_keeps()
     {
-        _ledger.Do(new FederationCommand.CreateTopic("demo", "_schemas", 1, "eu", ["us"], new Dictionary<string, string>()));
-        AddFork("_schemas");
-        AddFork("orders");
-        var append = new FederationCommand.SettleFork("demo", "orders", "fork", Discard: false);
+        foreach (var topic in (string[])["_schemas", "flights"])
+        {
+            _ledger.Do(new FederationCommand.CreateTopic("demo", topic, 1, "eu", ["us"], new Dictionary<string, string>()));
+            AddFork(topic);
+        }
+
+        var append = new FederationCommand.SettleFork("demo", "flights", "fork", Discard: false);
         Assert.Contains("may need schemas that only eu has", _ledger.Do(append).Message, StringComparison.Ordinal);
 
         _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: false));

@@ -65,7 +65,8 @@ public sealed record MoveResource
     public required string State { get; init; }
 
     /// <summary>
-    /// What delays the move, why it was refused, or which transactions it has aborted. With `?evidence=true`, also who has accepted a loss.
+    /// A message for the operator. It says what the move waits for, why the control node has refused it, or which open transactions the
+    /// old home has aborted. With `?evidence=true`, it also names the operator who has accepted a loss of records.
     /// </summary>
     public string? Reason { get; init; }
 

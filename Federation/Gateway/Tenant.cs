@@ -23,6 +23,7 @@ internal sealed class Tenant(
     string listener)
 {
     private readonly ConcurrentDictionary<RegionId, (FederationImage Image, HomeTopicIds Ids)> _homeIds = new();
+    private readonly ShownIds _shownIds = new(view.Names.Tenant, view.Region);
     private ImmutableDictionary<RegionId, Tenant> _elsewhere = ImmutableDictionary<RegionId, Tenant>.Empty;
     private volatile Gateways? _gateways;
     private volatile FailoverEpochs? _failoverEpochs;
@@ -33,6 +34,11 @@ internal sealed class Tenant(
     public TenantNames Names => view.Names;
 
     public TopicIdTable TopicIds => topicIds;
+
+    /// <summary>See <see cref="ShownIds.SwapsIn"/>. Older gateways show the cluster's ids, so this waits for their upgrade.</summary>
+    public ImmutableDictionary<Guid, Guid> SwappedIds => services.Options.Directory is { HasSafeDefaults: true } ledger
+        ? _shownIds.SwapsIn(ledger.Image)
+        : ImmutableDictionary<Guid, Guid>.Empty;
 
     /// <summary>How many deleted tenants had the same name.</summary>
     public int Incarnation { get; init; }
@@ -121,7 +127,7 @@ internal sealed class Tenant(
 
     /// <summary>The tenant's name of an own or attached topic, by the tenant's id; null if the gateway does not know it.</summary>
     public string? NameOf(Guid id) =>
-        Attachments.Granted is { IsEmpty: false } granted && granted.ByAliasId(topicIds.ToCluster(id)) is { } shared
+        Attachments.Granted is { IsEmpty: false } granted && granted.ByAliasId(topicIds.Decrypt(id)) is { } shared
             ? shared.Alias : topicIds.NameOf(id);
 
     /// <summary>They are computed once for each image of the ledger.</summary>

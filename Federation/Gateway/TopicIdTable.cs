@@ -7,30 +7,16 @@ using Protocol.Wire.Messages;
 namespace Federation.Gateway;
 
 /// <summary>
-/// Caches the encrypted form of the cluster's topic ids, so that the cipher runs once per topic and not for each fetch. Ids that only a tenant sent are
+/// Caches the encrypted form of topic ids, so that the cipher runs once per topic and not for each fetch. Ids that only a tenant sent are
 /// computed each time and not cached. Thread-safe.
 /// </summary>
-internal sealed class TopicIdTable : IDisposable
+internal sealed class TopicIdTable(TopicIdCipher cipher) : IDisposable
 {
     private readonly ConcurrentDictionary<Guid, Guid> _toTenant = new();
     private readonly ConcurrentDictionary<Guid, Guid> _toCluster = new();
     private readonly ConcurrentDictionary<Guid, string> _names = new();
     private readonly Lock _gate = new();
-    private readonly TopicIdCipher _cipher;
     private int _count;
-
-    public TopicIdTable(TopicIdCipher cipher)
-    {
-        _cipher = cipher;
-        ToTenant = TenantOf;
-        ToCluster = ClusterOf;
-    }
-
-    /// <summary>Converts the cluster's id to the tenant's.</summary>
-    public Func<Guid, Guid> ToTenant { get; }
-
-    /// <summary>Converts the tenant's id to the cluster's.</summary>
-    public Func<Guid, Guid> ToCluster { get; }
 
     /// <summary>The tenant's name of the topic with this tenant's id; null when no recent answer had it.</summary>
     public string? NameOf(Guid tenantId) => _names.GetValueOrDefault(tenantId);
@@ -48,7 +34,7 @@ internal sealed class TopicIdTable : IDisposable
         }
     }
 
-    public void Dispose() => _cipher.Dispose();
+    public void Dispose() => cipher.Dispose();
 
     /// <summary>Remembers the tenant's name for one of its ids.</summary>
     public void Learn(Guid id, string? name)
@@ -67,7 +53,7 @@ internal sealed class TopicIdTable : IDisposable
         _names[id] = name;
     }
 
-    private Guid TenantOf(Guid id)
+    public Guid Encrypt(Guid id)
     {
         if (id == Guid.Empty)
         {
@@ -81,7 +67,7 @@ internal sealed class TopicIdTable : IDisposable
 
         lock (_gate)
         {
-            known = _cipher.ToTenant(id);
+            known = cipher.ToTenant(id);
             if (_count >= Limits.MaxRememberedTopicIds)
             {
                 _toTenant.Clear();
@@ -99,7 +85,8 @@ internal sealed class TopicIdTable : IDisposable
         return known;
     }
 
-    private Guid ClusterOf(Guid id)
+    /// <summary>The cluster may have another id for the topic: use <see cref="Grants.Translation.IdToCluster"/>.</summary>
+    public Guid Decrypt(Guid id)
     {
         if (id == Guid.Empty)
         {
@@ -113,7 +100,7 @@ internal sealed class TopicIdTable : IDisposable
 
         lock (_gate)
         {
-            return _cipher.ToCluster(id);
+            return cipher.ToCluster(id);
         }
     }
 }

@@ -7,9 +7,6 @@ namespace Federation.Control.Ledger;
 /// </summary>
 public interface IControlLedger : IFederationView
 {
-    /// <summary>Whether no process of release d0d43aa can run in the federation any more.</summary>
-    bool HasSafeDefaults => true;
-
     /// <summary>Whether the image has all changes that were made before this process started. A stored copy may lack a failover.</summary>
     internal bool HasCaughtUp => true;
 

@@ -6,7 +6,7 @@ namespace Federation.Core.Bundles;
 
 /// <summary>
 /// The topics that a tenant reads in one region, and that have other ids in the home of a bundle, because Apache Kafka chooses its own.
-/// The bundle's groups are coordinated in the home, but their members know only the ids of their own region. Immutable.
+/// The bundle's groups are coordinated in the home, but a gateway knows their topics by the ids of its own region. Immutable.
 /// </summary>
 internal sealed class HomeTopicIds
 {
@@ -26,7 +26,7 @@ internal sealed class HomeTopicIds
     public static HomeTopicIds Of(FederationImage image, TenantId tenant, RegionId region, RegionId home)
     {
         var ids = new HomeTopicIds();
-        foreach (var topic in image.TopicsOf(tenant).Where(topic => topic.IsIn(region) && topic.IsIn(home)))
+        foreach (var topic in image.TopicsOf(tenant).Where(topic => topic.IsIn(home)))
         {
             if (topic.IdIn(region) is { } own && topic.IdIn(home) is { } atHome && ids.Add(own, atHome))
             {

@@ -1,5 +1,4 @@
 using Federation.Core.Bundles;
-using Federation.Core.Connections;
 using Federation.Core.Grants;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
@@ -19,10 +18,7 @@ internal static class FollowCheck
             .Select(static id => $"transactional id {id} is in no bundle");
         var missing = client.Listeners.Except(listeners ?? client.Listeners).Select(name => $"{to} has no listener {name}");
         string[] more = client.HasMoreNames ? ["it uses too many or too long names, so not all of them were checked"] : [];
-        var library = ClientLibrary.Of(client.Software, client.ClientId);
-        var renewed = client.ReadTopics.Where(name => library.NeedsSameTopicIds && HasOtherId(image, client.Tenant, name, to))
-            .Select(static name => $"topic {name} has another id on Apache Kafka, so this library would take it for a new topic");
-        return [.. topics.OfType<string>(), .. renewed, .. ids, .. missing, .. more];
+        return [.. topics.OfType<string>(), .. ids, .. missing, .. more];
     }
 
     /// <summary>Gateways send such consumers back as after a loss. They cannot tell them from others, which may repeat records.</summary>
@@ -46,8 +42,4 @@ internal static class FollowCheck
 
         return image.Topics.GetValueOrDefault(name)?.IsIn(to) == true ? null : $"topic {topic} has no mirror in {to}";
     }
-
-    private static bool HasOtherId(FederationImage image, string tenant, string name, RegionId to) =>
-        image.TopicReadAs(tenant, name) is { } topic
-        && topic.Mirrors.Append(topic.Home).Any(region => image.IsReadIn(topic, tenant, region) && topic.IdIn(region) != topic.IdIn(to));
 }

@@ -26,9 +26,6 @@ internal sealed class ClientLibrary
     /// <summary>Whether it turns to the other brokers of its metadata when those that it uses are lost; null if not known.</summary>
     internal bool? UsesStandby => this == Other || this == Unnamed ? null : this != KafkaJs;
 
-    /// <summary>Whether its consumers take a topic with another id for one that was created again, and give up their position.</summary>
-    internal bool NeedsSameTopicIds => this == FranzGo;
-
     /// <summary>The library of a client. Some do not name themselves, and are known only by their default client ids.</summary>
     public static ClientLibrary Of(ClientSoftware software, string clientId) => software.Name switch
     {

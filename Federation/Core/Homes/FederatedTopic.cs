@@ -60,6 +60,10 @@ public sealed record FederatedTopic(
     /// <summary>The topic id that the home's cluster gave it; null until the topic was made there. A home without that topic lost its records.</summary>
     public Guid? HomeId { get; init; }
 
+    /// <summary>The id that clients saw before the topic was adopted, if a move of its tenant had given it another one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Guid? FirstId { get; init; }
+
     /// <summary>The replicas on Apache Kafka, also removed ones. Federation's brokers store every replica under <see cref="HomeId"/>.</summary>
     public ImmutableArray<KafkaReplica> KafkaReplicas { get; init; } = [];
 

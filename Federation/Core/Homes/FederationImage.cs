@@ -181,6 +181,9 @@ public interface IFederationView
     /// <summary>Why <see cref="Image"/> may be outdated: changes of the ledger do not arrive at present. Null while they arrive.</summary>
     string? Trouble => null;
 
+    /// <summary>Whether no process of release d0d43aa can run in the federation any more.</summary>
+    bool HasSafeDefaults => true;
+
     /// <summary>Raised after <see cref="Image"/> was swapped. Handlers return at once and do not throw.</summary>
     event Action? Changed;
 }

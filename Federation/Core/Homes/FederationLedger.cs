@@ -208,7 +208,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private static FederationImage WithHome(FederationImage image, FederationRecord.HomeMade made) =>
         image.Topics.TryGetValue(QualifiedName.Of(made.Tenant, made.Name), out var topic)
-            ? Removal.DeletedTopic.Forget(image, made.TopicId).WithTopic(topic with { HomeId = made.TopicId })
+            ? Removal.DeletedTopic.Forget(image, made.TopicId).WithTopic(topic with
+            {
+                HomeId = made.TopicId, FirstId = image.MovesOf(topic.Home, made.Tenant)?.FirstIdOf(made.TopicId),
+            })
             : PlacementRules.ApplyToLeaving(image, made);
 
     private static FederationImage Without(FederationImage image, string clusterName) =>

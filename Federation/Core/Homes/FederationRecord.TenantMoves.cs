@@ -24,7 +24,7 @@ public abstract partial record FederationRecord
     /// <summary>The move knows more about the tenant's topics, groups and producers.</summary>
     public sealed record TenantMoveNoted(string Tenant, string Region, MoveNotes Notes) : OfTenantMove(Tenant, Region)
     {
-        internal override bool NeedsSafeDefaults => Notes.Aborted is not null;
+        internal override bool NeedsSafeDefaults => Notes.Aborted is not null || Notes.Topics.Any(static one => one.FirstId is not null);
     }
 
     /// <summary>The move is in another phase. With Rejoining, the tenant is on its new cluster.</summary>

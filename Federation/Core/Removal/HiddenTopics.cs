@@ -19,16 +19,22 @@ internal static class HiddenTopics
     public static bool MayHide(this FederationImage image, FederatedTopic topic, RegionId region) =>
         IsCopyOnKafka(topic, region) || DeletedIds(image, topic, region).Any();
 
-    /// <summary>A new mirror on Apache Kafka is hidden too. It has empty records until it has reached its home's log start.</summary>
+    /// <summary>
+    /// A new mirror on Apache Kafka is hidden too. Clients must not see its id before the ledger has it, and it has empty records until it
+    /// has reached its home's log start.
+    /// </summary>
     /// <param name="found">The id that the cluster has for the name; zero for none.</param>
     public static bool Hides(this FederationImage image, FederatedTopic topic, RegionId region, Guid found) =>
         topic.KafkaReplicaIn(region) is { IsFilling: true }
         || (found != Guid.Empty && found != topic.IdIn(region)
-            && (IsCopyOnKafka(topic, region) || DeletedIds(image, topic, region).Contains(found)));
+            && (IsCopyOnKafka(topic, region) || (IsCopy(topic, region) && topic.ReservedEpoch == 0)
+                || DeletedIds(image, topic, region).Contains(found)));
 
-    /// <summary>Whether the region has a mirror on Apache Kafka, which may be about to become the home.</summary>
-    private static bool IsCopyOnKafka(FederatedTopic topic, RegionId region) =>
-        topic.IsOnKafka(region) && (topic.Mirrors.Contains(region) || (topic.Move is { IsRestore: false } move && move.To == region));
+    private static bool IsCopyOnKafka(FederatedTopic topic, RegionId region) => topic.IsOnKafka(region) && IsCopy(topic, region);
+
+    /// <summary>Whether the region has a mirror, which may be about to become the home, or a home that copies its records back.</summary>
+    private static bool IsCopy(FederatedTopic topic, RegionId region) => topic.Mirrors.Contains(region)
+        || (topic.Move?.To == region && (!topic.Move.IsRestore || topic is { IsStartUnknown: true, ReservedEpoch: 0 }));
 
     /// <summary>A ledger from a backup may not know that an operator has taken a deleted topic over again.</summary>
     private static IEnumerable<Guid> DeletedIds(FederationImage image, FederatedTopic topic, RegionId region) =>

@@ -11,13 +11,14 @@ namespace Federation.Core.Tenancy;
 /// <summary>Another tenant's topic, as a reader has it in one region.</summary>
 /// <param name="ClusterId">Its id on the reader's cluster.</param>
 /// <param name="IsServed">False if the region or the cluster does not have the granted topic. The alias then means no topic.</param>
-internal sealed record AttachedTopic(string Alias, string ClusterName, Guid ClusterId, bool IsServed)
+/// <param name="ShownId">The id that its owner's clients see, before it is encrypted.</param>
+internal sealed record AttachedTopic(string Alias, string ClusterName, Guid ClusterId, bool IsServed, Guid ShownId)
 {
     /// <summary>
-    /// What <see cref="TopicIdCipher"/> encrypts instead of <see cref="ClusterId"/>. An encrypted real id would let the reader write to the
+    /// What <see cref="TopicIdCipher"/> encrypts instead of <see cref="ShownId"/>. An encrypted real id would let the reader write to the
     /// topic after a revocation, or at a gateway that does not know the grant yet. No topic has this id.
     /// </summary>
-    public Guid AliasId { get; } = new(SHA256.HashData(Encoding.UTF8.GetBytes($"{ClusterId}/{Alias}")).AsSpan(0, 16));
+    public Guid AliasId { get; } = new(SHA256.HashData(Encoding.UTF8.GetBytes($"{ShownId}/{Alias}")).AsSpan(0, 16));
 
     /// <summary>The cluster's replica is not ready. Members keep their partitions, and clients retry their requests.</summary>
     public bool IsPaused { get; init; }
@@ -63,7 +64,8 @@ internal sealed class AttachedTopics
         field ??= new AttachedTopics([.. All.Select(static one => one.IsPaused ? one with { IsServed = false } : one)]).Reuse(this);
 
     /// <summary>A reader's topics according to the whole ledger.</summary>
-    public static AttachedTopics Of(FederationImage image, string reader, RegionId region)
+    /// <param name="hasOneId">False while older gateways may run, which show the cluster's id.</param>
+    public static AttachedTopics Of(FederationImage image, string reader, RegionId region, bool hasOneId = true)
     {
         var (topics, cluster) = (new List<AttachedTopic>(), image.PlacementOf(region, reader));
         foreach (var grant in image.GrantsTo(reader).Where(static grant => grant.Alias is not null))
@@ -71,7 +73,8 @@ internal sealed class AttachedTopics
             var topic = image.Serves(grant, region) ? image.Topics.GetValueOrDefault(grant.ClusterName) : null;
             var id = topic is null ? null : image.IdOn(topic, region, cluster);
             var isPaused = topic is not null && !image.IsReadableOn(topic, region, cluster);
-            topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null)
+            var shown = hasOneId && topic is not null ? ShownIds.Of(topic) : id;
+            topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null, shown ?? Guid.Empty)
             {
                 IsPaused = isPaused,
                 Replaced = ReplacedCopy.Of(image, grant, region),

@@ -24,11 +24,26 @@ public sealed record MovedTenant(TenantId Tenant, RegionId Region)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ImmutableSortedDictionary<string, Guid>? Tiered { get; init; }
 
+    /// <summary>The ids that clients see for local topics, by the other ids that these have on the cluster; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ImmutableSortedDictionary<Guid, Guid>? FirstIds { get; init; }
+
     /// <summary>What moves have left on other clusters.</summary>
     public ImmutableArray<OldCopy> OldCopies { get; init; } = [];
 
     /// <summary>Its key in <see cref="FederationImage.MovedTenants"/>.</summary>
     public static string KeyOf(RegionId region, string tenant) => $"{region}/{tenant}";
+
+    /// <summary>Null if clients see the cluster's id.</summary>
+    internal Guid? FirstIdOf(Guid id) => FirstIds?.TryGetValue(id, out var first) == true ? first : null;
+
+    /// <summary>The tenant after it has got these topics, with the ids that they have on its new cluster.</summary>
+    internal MovedTenant WithTopics(IEnumerable<MovedTopic> topics, Func<MovedTopic, Guid> idOf)
+    {
+        var changed = topics.Where(topic => topic.FirstId is { } first && first != idOf(topic))
+            .ToImmutableSortedDictionary(idOf, static topic => topic.FirstId!.Value);
+        return this with { FirstIds = changed.IsEmpty ? null : changed };
+    }
 
     /// <summary>The old copy to which the running move appends; null if there is none.</summary>
     internal OldCopy? ContinuedCopy() => Move is { Options.Continues: true } ? OldCopies.FirstOrDefault(o => o.Cluster == Move.To) : null;

@@ -73,6 +73,8 @@ internal static class TakeOverRules
             }
         }
 
+        known = known.WithTopics(
+            entries.Values, entry => move?.Topics.ContainsKey(entry.Name) == true ? entry.KafkaId ?? entry.Id : entry.SourceId);
         var own = new OldCopy(image.Version, taken.Cluster, taken.ClusterKind, entries, done.Groups);
         return TenantMoveRules.With(TenantPlacements.Apply(image, new(taken.Cluster, region.Name, taken.Tenant)), known with
         {

@@ -116,6 +116,10 @@ public sealed record MovedTopic(string Name, Guid SourceId, Guid Id, long Fencin
     /// <summary>The id of its copy on Apache Kafka; null if there is none yet, or the target has Federation's brokers.</summary>
     public Guid? KafkaId { get; init; }
 
+    /// <summary>The id that clients see for a local topic; null for a federated one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Guid? FirstId { get; init; }
+
     /// <summary>It uses tiered storage on each cluster that has a store. Set before the switch.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsTiered { get; init; }

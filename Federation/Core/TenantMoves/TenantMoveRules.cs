@@ -227,6 +227,7 @@ public static class TenantMoveRules
 
         var old = new OldCopy(move.Number, move.From, move.SourceKind, move.Topics, move.Groups) { IsGivenUp = move.SourceKind == ClusterKind.Federation && !move.Options.KeepsOld };
         var others = known.OldCopies.RemoveAll(copy => copy.Cluster == move.To);
+        known = known.WithTopics(move.Topics.Values, static topic => topic.KafkaId ?? topic.Id);
         return With(TenantPlacements.Apply(image, new(move.To, region.Name, known.Tenant.Name)), CarriedSettings.After(known, move) with
         {
             Move = WithoutNotes(move),

@@ -71,9 +71,11 @@ internal sealed class TopicCopies(MoveRun run, long number)
                 : run.Note(MoveNotes.None with { Topics = added });
         }
 
-        var changed = run.Move.Topics.Values
-            .Where(topic => wanted.GetValueOrDefault(topic.Name)?.Replaced is { } now && topic.Replaced?.SequenceEqual(now) != true)
-            .Select(topic => topic with { Replaced = wanted[topic.Name].Replaced }).ToList();
+        var changed = (
+            from topic in run.Move.Topics.Values
+            let now = wanted.GetValueOrDefault(topic.Name) ?? topic
+            where now.FirstId != topic.FirstId || (now.Replaced is not null && topic.Replaced?.SequenceEqual(now.Replaced) != true)
+            select topic with { FirstId = now.FirstId, Replaced = now.Replaced ?? topic.Replaced }).ToList();
         if (changed.Count > 0)
         {
             yield return run.Note(MoveNotes.None with { Topics = changed });
@@ -182,8 +184,14 @@ internal sealed class TopicCopies(MoveRun run, long number)
     /// <summary>Null for a topic that cannot be copied now.</summary>
     private MovedTopic? EntryOf(SampledTopic sample) => run.Machine.Image.Topics.GetValueOrDefault(sample.Name) is not { } known || !known.IsIn(Region)
         ? new(sample.Name, sample.Id, sample.Id, FencingEpoch: 1, MoveConflicts.IsFork(run.Machine.Image, Region, run.Tenant, sample))
+        {
+            FirstId = FirstIdOf(sample.Id),
+        }
         : MoveConflicts.IsChanging(known, Region) || known.IdIn(Region) != sample.Id ? null
         : new(sample.Name, sample.Id, known.HomeId!.Value, known.FencingEpoch, known.Home != Region);
+
+    private Guid? FirstIdOf(Guid id) =>
+        run.Machine.HasSafeDefaults ? run.Machine.Image.MovesOf(Region, run.Tenant.Name)?.FirstIdOf(id) ?? id : null;
 
     private MovedTopic WithReplaced(MovedTopic entry, SampledTopic sample) => run.IsToKafka && !entry.IsMirror
         ? entry with { Replaced = KafkaSettings.ReplacedIn(DefaultsOf(sample).SetItems(sample.Settings)) } : entry;

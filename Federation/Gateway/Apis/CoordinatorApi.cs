@@ -67,8 +67,8 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         var protocolType = ProtocolType(r, request);
         r.ToCluster(request, protocolType: protocolType);
         var key = CoordinatorKey(request);
-        r.HomeIds = BundleTopicIds.Of(r, key);
-        r.ToHome(request, r.HomeIds);
+        var homeIds = BundleTopicIds.Of(r, key);
+        r.ToHome(request, homeIds);
         var asked = key is not null && FollowsCoordinator
             ? CoordinatorCalls.AskAsync(r, IsTransaction, key, broker => r.AskAsync<TResponse>(broker, request), ErrorOf)
             : AskOnceAsync(r, key, request);
@@ -96,7 +96,7 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
             response = Refused(r, request, error);
         }
 
-        r.FromHome(response, r.HomeIds);
+        r.FromHome(response, homeIds);
         await CompleteAsync(r, request, response).ConfigureAwait(false);
         Change(r, request, response);
         r.ToTenant(response, protocolType);

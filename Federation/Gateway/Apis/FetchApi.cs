@@ -138,7 +138,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
     /// <summary>The session's topics whose leaders were forgotten after an error, with the tenant's names.</summary>
     private static List<(string Name, Guid Id)> WithoutLeaders(GatewayRequest r) =>
-        r.Cluster.Routes.IsSingle || r.Connection.Fetches.Attached != r.Attached ? [] :
+        r.Cluster.Routes.IsSingle || r.Connection.Fetches.Translation?.Topics != r.Translation.Topics ? [] :
     [
         .. r.Connection.Fetches.FailedTopics.Where(topic => !r.Cluster.Routes.Knows(topic.Name, topic.Id))
             .Select(topic => (r.Names.TopicToTenant(topic.Name), r.Translation.IdToTenant(topic.Id))),
@@ -170,23 +170,23 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
     private async ValueTask<Answer> GatherAsync(GatewayRequest r, FetchRequest request)
     {
         var state = r.Connection.Fetches;
-        var gather = state.Take() ?? new(new(r.Version, request.IsolationLevel), r.Attached);
+        var gather = state.Take() ?? new(new(r.Version, request.IsolationLevel), r.Translation);
         List<UpstreamReply<FetchResponse>> replies = [];
         FetchResponse response;
         try
         {
-            if (gather.Attached != r.Attached)
+            if (gather.Translation.Topics != r.Translation.Topics)
             {
                 // The client finds no session, and names all its partitions again.
                 gather.End(r);
-                gather = new(new(r.Version, request.IsolationLevel), r.Attached);
+                gather = new(new(r.Version, request.IsolationLevel), r.Translation);
             }
 
             var error = gather.Fetches.Check(request, r.Version);
             if (error == ErrorCode.None && !gather.Fetches.Fits(request, r.Version))
             {
                 gather.End(r);
-                gather = new(new(r.Version, request.IsolationLevel), r.Attached);
+                gather = new(new(r.Version, request.IsolationLevel), r.Translation);
             }
 
             response = error == ErrorCode.None ? await gather.RunAsync(r, request, replies).ConfigureAwait(false) : new() { ErrorCode = (short)error };

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Federation.Core.Fetching;
-using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
+using Federation.Gateway.Grants;
 using Federation.Gateway.Upstream;
 using Federation.Gateway.Zones;
 using Kernel;
@@ -16,7 +16,7 @@ namespace Federation.Gateway.Apis;
 /// Sends a connection's fetches to the brokers. The gateway answers as soon as one broker has records, and does not wait for the others, which hold their answers for
 /// up to MaxWaitMs. Their requests stay open, and the client's next fetch takes them over. Serves one fetch at a time.
 /// </summary>
-internal sealed class FetchGather(ClientFetches fetches, AttachedTopics attached) : IDisposable
+internal sealed class FetchGather(ClientFetches fetches, Translation translation) : IDisposable
 {
     /// <summary>
     /// A broker answers in order, so after a seek the next request waits for the open one. Longer waits are therefore divided. This is the default of fetch.max.wait.ms.
@@ -28,8 +28,8 @@ internal sealed class FetchGather(ClientFetches fetches, AttachedTopics attached
 
     public ClientFetches Fetches => fetches;
 
-    /// <summary>The attached topics with which the session's partitions were translated.</summary>
-    public AttachedTopics Attached => attached;
+    /// <summary>How the session's partitions were translated.</summary>
+    public Translation Translation => translation;
 
     /// <summary>Serves a fetch. The request and the response have the cluster's names. After an exception, this can only be disposed.</summary>
     /// <param name="replies">Gets the brokers' answers, which the caller disposes when the response was sent.</param>

@@ -102,7 +102,7 @@ internal sealed class GuardedWrites(WriteGuard guard)
     private static FederatedTopic? Find(GatewayRequest r, WriteGuard guard, Topic data)
     {
         var name = data.TopicId == Guid.Empty ? r.Connection.View.Names.TopicToCluster(data.Name) : "";
-        return guard.Topics.Find(name, r.Tenant.TopicIds.ToCluster(data.TopicId)) is { } topic && topic.Tenant == r.Tenant.Names.Tenant
+        return guard.Topics.Find(name, r.Translation.IdToCluster(data.TopicId)) is { } topic && topic.Tenant == r.Tenant.Names.Tenant
             ? topic : null;
     }
 

@@ -13,7 +13,7 @@ internal static class KafkaHomeWrites
 
     /// <summary>Whether writes to a topic are refused now. Finds it by the tenant's id or, if that is empty, by the tenant's name.</summary>
     public static bool IsFenced(GatewayRequest r, string name, Guid id) => r.Connection.Homes.Fence is { IsAny: true } fence
-        && fence.IsFenced(id == Guid.Empty ? r.Connection.View.Names.TopicToCluster(name) : "", r.Tenant.TopicIds.ToCluster(id));
+        && fence.IsFenced(id == Guid.Empty ? r.Connection.View.Names.TopicToCluster(name) : "", r.Translation.IdToCluster(id));
 
     /// <summary>Removes the fenced topics from a request with the tenant's names, and returns their answers; null if there are none. Clients try again.</summary>
     public static List<Written>? TakeFenced(GatewayRequest r, ProduceRequest request) => r.Connection.Homes.Fence is { IsAny: true } ? Take(r, request) : null;

@@ -129,7 +129,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             if (r.Connection.Image is { } image && image.Topics.GetValueOrDefault(topic.Name ?? "") is { } known
                 && image.Hides(known, r.Tenant.View.Region, r.Attached.ByClusterName(topic.Name!) is null ? topic.TopicId : Guid.Empty))
             {
-                (topic.ErrorCode, topic.Partitions) = ((short)ErrorCode.LeaderNotAvailable, []);
+                (topic.ErrorCode, topic.TopicId, topic.Partitions) = ((short)ErrorCode.LeaderNotAvailable, Guid.Empty, []);
             }
         }
     }

@@ -93,7 +93,7 @@ internal static class RepeatedBatches
             return former.HoldsFor(federated);
         }
 
-        return topic.TopicId != Guid.Empty ? r.Tenant.TopicIds.ToCluster(topic.TopicId) == former.KafkaId
+        return topic.TopicId != Guid.Empty ? r.Translation.IdToCluster(topic.TopicId) == former.KafkaId
             : r.PresentTopicIds?.Contains(former.KafkaId);
     }
 

@@ -78,7 +78,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
     /// </summary>
     private static async ValueTask<Dictionary<Guid, string>?> NamesAsync(GatewayRequest r, UpstreamBroker broker, DeleteTopicsRequest request)
     {
-        var ids = request.Topics.Select(t => t.TopicId).Where(id => id != Guid.Empty).Distinct().ToDictionary(r.Tenant.TopicIds.ToCluster);
+        var ids = request.Topics.Select(t => t.TopicId).Where(id => id != Guid.Empty).Distinct().ToDictionary(r.Translation.IdToCluster);
         var question = MetadataLookUp.OfIds(ids.Keys);
         using var reply = await r.AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
         if (reply is null)

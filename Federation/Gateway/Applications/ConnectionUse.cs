@@ -179,9 +179,9 @@ internal sealed class ConnectionUse(TenantConnection connection, string principa
     /// <summary>A topic that neither this gateway nor the ledger knows is shown by its id, as Kafka's tools print it.</summary>
     private string TopicOf(Guid id, NameUse use)
     {
-        var (ids, names) = (connection.Tenant.TopicIds, connection.View.Names);
+        var names = connection.View.Names;
         var clusterName = connection.Tenant.NameOf(id) is { } known ? names.Prefix + known
-            : connection.Homes.NameOf("", ids.ToCluster(id));
+            : connection.Homes.NameOf("", connection.OwnTopics.IdToCluster(id));
         if (!names.Owns(clusterName))
         {
             return Base64Url.EncodeToString(id.ToByteArray(bigEndian: true));

@@ -1,5 +1,5 @@
-using Federation.Core.Tenancy;
 using Federation.Gateway.Apis;
+using Federation.Gateway.Grants;
 using Protocol.Transport;
 
 namespace Federation.Gateway.Connections;
@@ -22,8 +22,8 @@ internal sealed class FetchState(FrameMemory memory)
     /// <inheritdoc cref="Core.Fetching.ClientFetches.FailedTopics"/>
     public (string Name, Guid Id)[] FailedTopics { get; private set; } = [];
 
-    /// <summary>The attached topics with which the last fetch was translated.</summary>
-    public AttachedTopics Attached { get; private set; } = AttachedTopics.None;
+    /// <summary>How the last fetch was translated.</summary>
+    public Translation? Translation { get; private set; }
 
     /// <summary>Whether the state of the last fetch could not be kept.</summary>
     public bool WasDropped { get; private set; }
@@ -52,7 +52,7 @@ internal sealed class FetchState(FrameMemory memory)
                 return false;
             }
 
-            (_kept, _keptBytes, FailedTopics, Attached) = (gather, bytes, gather.Fetches.FailedTopics(), gather.Attached);
+            (_kept, _keptBytes, FailedTopics, Translation) = (gather, bytes, gather.Fetches.FailedTopics(), gather.Translation);
             return true;
         }
     }

@@ -1,4 +1,3 @@
-using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
@@ -131,9 +130,6 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>This region's topic ids, by the other ids with which they were forwarded; null if there are none.</summary>
     public Dictionary<Guid, Guid>? OwnTopicIds { get; set; }
 
-    /// <summary>The topic ids with which the request was sent to the coordinator of its bundle.</summary>
-    public HomeTopicIds HomeIds { get; set; } = HomeTopicIds.None;
-
     /// <summary>The most bytes that the tenant's quota allows for the answer to a fetch; null: any number.</summary>
     public long? MaxAnswerBytes { get; set; }
 
@@ -203,7 +199,7 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     }
 
     /// <summary>Lets the request's aliases mean these topics.</summary>
-    public void Use(AttachedTopics attached) => Translation = connection.With(attached.For(Key));
+    public void Use(AttachedTopics attached) => Translation = connection.With(Translation, attached.For(Key));
 
     /// <summary>Reads the request, which has the tenant's names. Its bytes are slices of the frame. Throws <see cref="WireFormatException"/>.</summary>
     public TRequest Read<TRequest>()

@@ -93,11 +93,12 @@ internal sealed class TenantConnection(
     public TenantView View { get; } = tenant.View with { Names = tenant.Names.ForConnection() };
 
     /// <summary>Translates only the tenant's own topics.</summary>
-    public Translation OwnTopics => field ??= new(View, tenant.TopicIds, AttachedTopics.None);
+    public Translation OwnTopics => tenant.SwappedIds is var swaps && field is { } last && last.Topics.Swaps == swaps
+        ? last : field = new(View, tenant.TopicIds, swaps, AttachedTopics.None);
 
     /// <summary>Translates attached topics too.</summary>
-    public Translation With(AttachedTopics attached) =>
-        _withAttached is { } last && last.View.Names.Attached == attached ? last : _withAttached = new(View, tenant.TopicIds, attached);
+    public Translation With(Translation own, AttachedTopics attached) =>
+        _withAttached is { } last && last.Topics == (own.Topics.Swaps, attached) ? last : _withAttached = own.With(attached);
 
     /// <summary>See <see cref="GatewayServices.OtherNameOf"/>.</summary>
     public string? OtherNameOf(string topic) => services.OtherNameOf(tenant.Names.Tenant, tenant.View.Region, topic);
@@ -414,7 +415,8 @@ internal sealed class TenantConnection(
         NoteUse(request.Key switch { ApiKey.Fetch or ApiKey.ShareFetch => UseKind.Read, ApiKey.Produce => UseKind.Write, _ => UseKind.Other }, AclPrincipal);
         try
         {
-            var answer = await RequestPipeline.First.RunAsync(request).ConfigureAwait(false);
+            // The tenant may have moved just now. The request would then have the topic ids of another cluster.
+            var answer = HasMoved() ? Answer.Close : await RequestPipeline.First.RunAsync(request).ConfigureAwait(false);
             return request.Throttle > TimeSpan.Zero ? answer with { Mute = request.Throttle } : answer;
         }
         catch (ForeignNameException e)

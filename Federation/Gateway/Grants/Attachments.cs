@@ -16,7 +16,7 @@ internal sealed class Attachments(IFederationView? ledger, TenantView view)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    private volatile Listed _listed = new(null, AttachedTopics.None);
+    private volatile Listed _listed = new(null, HasOneId: false, AttachedTopics.None);
     private volatile Checked? _checked;
 
     /// <summary>The topics according to the present ledger; the same object until they change.</summary>
@@ -30,9 +30,11 @@ internal sealed class Attachments(IFederationView? ledger, TenantView view)
                 return AttachedTopics.None;
             }
 
-            if (!ReferenceEquals(listed.Image, image))
+            var hasOneId = ledger!.HasSafeDefaults;
+            if (!ReferenceEquals(listed.Image, image) || listed.HasOneId != hasOneId)
             {
-                _listed = listed = new(image, AttachedTopics.Of(image, view.Names.Tenant.Name, view.Region).Reuse(listed.Topics));
+                var topics = AttachedTopics.Of(image, view.Names.Tenant.Name, view.Region, hasOneId);
+                _listed = listed = new(image, hasOneId, topics.Reuse(listed.Topics));
             }
 
             return listed.Topics;
@@ -84,7 +86,7 @@ internal sealed class Attachments(IFederationView? ledger, TenantView view)
         return mayHaveChanged && r.Connection.Clock.Monotonic - last.At >= CheckInterval;
     }
 
-    private sealed record Listed(FederationImage? Image, AttachedTopics Topics);
+    private sealed record Listed(FederationImage? Image, bool HasOneId, AttachedTopics Topics);
 
     private sealed record Checked(AttachedTopics Granted, UpstreamCluster Cluster, AttachedTopics Topics, bool HasAll, Instant At);
 }

@@ -17,20 +17,12 @@ internal sealed class MemberTopics
 {
     private readonly ConcurrentDictionary<(string Group, string Id), Member> _members = new();
 
-    /// <summary>
-    /// Whether the member has to join again, because it was assigned a topic before this gateway knew its alias, or its id in this region.
-    /// </summary>
+    /// <summary>Whether the member has to join again, because it was assigned a topic before this gateway knew its alias.</summary>
     public bool HasMissedTopic(GatewayRequest r, string group, string id, int epoch)
     {
         var key = r.Names.MemberGroupToCluster(group);
-        if (epoch <= 0 || !_members.TryGetValue((key, id), out var member))
-        {
-            return false;
-        }
-
-        var ids = BundleTopicIds.Of(r, key);
-        return member.Withheld.Any(topic => r.Attached.ByClusterId(topic) is not null)
-            || member.Assigned.Exists(topic => ids.FromHome(topic.AtHome) is var now && now != topic.AtHome && now != topic.Here);
+        return epoch > 0 && _members.TryGetValue((key, id), out var member)
+            && member.Withheld.Any(topic => r.Attached.ByClusterId(BundleTopicIds.Of(r, key).FromHome(topic)) is not null);
     }
 
     /// <summary>The tenant's names to add to a heartbeat that has none; null if the coordinator needs none.</summary>
@@ -80,9 +72,7 @@ internal sealed class MemberTopics
         if (assigned is not null)
         {
             var coordinator = CoordinatorCalls.Find(r, isTransaction: false, key.Group);
-            List<(Guid Here, Guid AtHome)> topics = [.. assigned.Select(topic => (topic, r.HomeIds.ToHome(topic)))];
-            var foreign = StoredTopicIds.FindForeignAsync(r, coordinator, topics.Select(static topic => topic.Here));
-            member = member with { Assigned = topics, Withheld = await foreign.ConfigureAwait(false) };
+            member = member with { Withheld = await StoredTopicIds.FindForeignAsync(r, coordinator, assigned).ConfigureAwait(false) };
         }
 
         Keep(key, member);
@@ -122,10 +112,8 @@ internal sealed class MemberTopics
     /// <param name="Attached">The attached topics for which the coordinator's names are right.</param>
     /// <param name="Names">The subscription, with the tenant's names; null if it is not known.</param>
     /// <param name="Withheld">The topics that were removed from the last assignment.</param>
-    /// <param name="Assigned">The topics of the last assignment, with their ids in this region and at the coordinator.</param>
-    private sealed record Member(
-        AttachedTopics Attached, List<string>? Names, HashSet<Guid> Withheld, List<(Guid Here, Guid AtHome)> Assigned)
+    private sealed record Member(AttachedTopics Attached, List<string>? Names, HashSet<Guid> Withheld)
     {
-        public static Member New { get; } = new(AttachedTopics.None, null, [], []);
+        public static Member New { get; } = new(AttachedTopics.None, null, []);
     }
 }

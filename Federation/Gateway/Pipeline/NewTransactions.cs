@@ -58,7 +58,7 @@ internal static class NewTransactions
         AddPartitionsToTxnRequest add => add.V3AndBelowTopics.Select(topic => r.Connection.View.Names.TopicToCluster(topic.Name)),
         ProduceRequest produce => produce.TopicData.Select(topic => topic.TopicId == Guid.Empty
             ? r.Connection.View.Names.TopicToCluster(topic.Name)
-            : r.Connection.Homes.NameOfMoving(r.Tenant.TopicIds.ToCluster(topic.TopicId))),
+            : r.Connection.Homes.NameOfMoving(r.Translation.IdToCluster(topic.TopicId))),
         _ => [],
     };
 }

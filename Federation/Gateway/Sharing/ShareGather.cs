@@ -91,7 +91,7 @@ internal sealed class ShareGather(GatewayRequest r, ShareSession session, ShareF
     }
 
     /// <summary>A fetch that has waited at the broker can have records from after the sharing of its topic has ended.</summary>
-    private bool IsRevoked(FetchedPart part, Guid topicId) => !part.Granted.IsEmpty && r.Tenant.TopicIds.ToCluster(topicId) is var id
+    private bool IsRevoked(FetchedPart part, Guid topicId) => !part.Granted.IsEmpty && r.Tenant.TopicIds.Decrypt(topicId) is var id
         && part.Granted.ByAliasId(id) is not null && r.Tenant.Attachments.Granted.ByAliasId(id) is null;
 
     /// <summary>Leaves out answers without content, and those whose locks have expired while the client did not fetch.</summary>

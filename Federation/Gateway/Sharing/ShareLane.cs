@@ -1,5 +1,6 @@
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
+using Federation.Gateway.Grants;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -17,7 +18,7 @@ internal sealed class ShareLane(int nodeId, string group, string member, Fetched
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
     private HashSet<SharedPartition> _partitions = [];
-    private AttachedTopics _attached = AttachedTopics.None;
+    private Translation? _translation;
     private int _epoch;
 
     public int NodeId => nodeId;
@@ -87,8 +88,8 @@ internal sealed class ShareLane(int nodeId, string group, string member, Fetched
 
     private Task<UpstreamReply<ShareFetchResponse>?> SendFetchAsync(GatewayRequest r, ShareFetchRequest request, HashSet<SharedPartition> partitions)
     {
-        // The broker's session must not keep a topic that is no longer shared.
-        (_epoch, _attached) = (_attached == r.Attached ? _epoch : 0, r.Attached);
+        // The broker's session must not keep a topic that is no longer shared, or the id of a replica that was created again.
+        (_epoch, _translation) = (_translation?.Topics == r.Translation.Topics ? _epoch : 0, r.Translation);
         var known = _epoch == 0 ? [] : _partitions;
         (request.GroupId, request.MemberId, request.ShareSessionEpoch, request.TenantPrefix, _partitions) = (group, member, _epoch, r.Tenant.Names.Prefix, partitions);
         request.HoldsDeadLetters = r.Connection.Quota?.MayStore(r.Header.ClientId) == false;

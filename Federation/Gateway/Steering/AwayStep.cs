@@ -107,7 +107,7 @@ internal sealed class AwayStep(IRequestStep next) : IRequestStep
 
         // Without a gateway of that region, the answer would name this one.
         var canAnswer = other.Cluster.Apis?.Serves((short)r.Key, forwarded.UpstreamVersion) == true
-            && !forwarded.Brokers.Has(other.View.NodeId);
+            && !forwarded.Brokers.Has(other.View.NodeId) && !other.HasMoved();
         return canAnswer ? await next.RunAsync(forwarded).ConfigureAwait(false) : Answer.Close;
     }
 }

@@ -57,16 +57,13 @@ public sealed class BundleTopicIdsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_joins_again_if_it_got_a_topic_before_its_region_had_the_mirror()
+    public async Task A_member_keeps_a_topic_that_it_got_before_its_region_had_the_mirror()
     {
-        await HeartbeatAsync(Group, epoch: 0);
-        Assert.Equal(0, (await HeartbeatAsync(Group, epoch: 1)).ErrorCode);
-
-        NoteMirror();
-        Assert.Equal(ErrorCode.FencedMemberEpoch, (ErrorCode)(await HeartbeatAsync(Group, epoch: 1)).ErrorCode);
         var assigned = Assert.Single((await HeartbeatAsync(Group, epoch: 0)).Assignment!.TopicPartitions).TopicId;
+        NoteMirror();
         Assert.Equal(await IdOfOrdersAsync(), assigned);
         Assert.Equal(0, (await HeartbeatAsync(Group, epoch: 1, assigned)).ErrorCode);
+        Assert.Equal(AtHome, Assert.Single(Last<ConsumerGroupHeartbeatRequest>(_home).TopicPartitions!).TopicId);
     }
 
     [Fact]

@@ -90,18 +90,6 @@ public sealed class FollowForecastTests
         Assert.Empty(ClientChecks.OfUnreachable(ImageWith(Follow), ["eu"]));
     }
 
-    [Fact]
-    public void Another_topic_id_hinders_only_the_consumers_of_franz_go()
-    {
-        var (own, franz) = (ImageWith(Standby), Shop with { Software = new("kgo", "1.22") });
-        var topic = own.Topics["demo.orders"] with { KafkaReplicas = [new(new("us"), Guid.AllBitsSet, IsFilling: false)] };
-        var mixed = own with { Topics = own.Topics.SetItem("demo.orders", topic) };
-        Assert.Single(FollowCheck.ObstaclesOf(mixed, franz, new("us"), listeners: null));
-        Assert.Single(FollowCheck.ObstaclesOf(mixed, franz, new("eu"), listeners: null));
-        Assert.Empty(FollowCheck.ObstaclesOf(mixed, Shop, new("us"), listeners: null));
-        Assert.Empty(FollowCheck.ObstaclesOf(own, franz, new("us"), listeners: null));
-    }
-
     private static ClientOutlook Forecast(ClientRoutes routes, ClientApplication client, string region = "eu", string? to = null) =>
         new FollowForecast(ImageWith(routes), ("demo", "shop", region), to, static _ => ["tls"]).Of(client);
 

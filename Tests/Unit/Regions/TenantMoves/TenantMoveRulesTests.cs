@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Federation.Control.Quorum;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Protocol.Wire;
@@ -156,6 +157,27 @@ public sealed class TenantMoveRulesTests
         Assert.Equal(commit, Ask(new TxnOffsetCommitRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = 8 }));
         Assert.Equal(abort, Ask(new EndTxnRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = 8 }));
         Assert.Null(Ask(new AddOffsetsToTxnRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = 7 }));
+    }
+
+    [Fact]
+    public void A_local_topic_keeps_its_first_id_when_it_is_adopted_and_when_its_old_copy_is_taken_over()
+    {
+        var (first, next) = (Guid.NewGuid(), Guid.NewGuid());
+        var notes = Notes with { Topics = [new("acme.orders", first, first, 1, IsMirror: false) { KafkaId = next, FirstId = first }] };
+        Assert.All([Copying, Holding, Switching, Rejoining], phase => Assert.Null(Try(Advance(phase) with { Notes = notes })));
+        Assert.Null(Try(Advance(null)));
+        var (codec, bytes) = (new ControlCodec(), new ArrayBufferWriter<byte>());
+        codec.WriteImage(bytes, _image);
+        var (moved, shown) = (codec.ReadImage(bytes.WrittenSpan), new ShownIds(new("acme"), Eu));
+        Assert.Equal(first, shown.SwapsIn(moved)[next]);
+
+        Assert.Null(Try(new FederationCommand.TakeOverCopy("acme", "eu", ClusterKind.ApacheKafka)));
+        Assert.Empty(shown.SwapsIn(_image));
+
+        _image = moved;
+        Assert.Null(Try(new FederationCommand.CreateTopic("acme", "orders", 1, "eu", [], new Dictionary<string, string>())));
+        Assert.Null(Try(new FederationCommand.NoteHome("acme", "orders", next)));
+        Assert.Equal(first, new ShownIds(new("acme"), new("us")).SwapsIn(_image)[next]);
     }
 
     private static FederationCommand.BeginTenantMove Begin(string cluster) => new("acme", cluster, ClusterKind.ApacheKafka, ClusterKind.ApacheKafka, new());

@@ -10,6 +10,8 @@ internal sealed class LedgerView(FederationLedger ledger) : IFederationView
 
     public string? Trouble { get; set; }
 
+    public bool HasSafeDefaults { get; set; } = true;
+
     public event Action? Changed;
 
     public void Do(FederationCommand command)

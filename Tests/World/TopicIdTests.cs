@@ -39,7 +39,8 @@ public sealed class TopicIdTests
 
         async Task<bool> WorksAsync(string region, string name)
         {
-            var metadata = await AskAsync<MetadataRequest, MetadataResponse>(region, MetadataLookUp.Of([name]), 12);
+            var question = new MetadataRequest { Topics = [new() { Name = name }], AllowAutoTopicCreation = false };
+            var metadata = await AskAsync<MetadataRequest, MetadataResponse>(region, question, 12);
             if (metadata?.Topics is not [{ ErrorCode: 0, TopicId: var id }])
             {
                 return false;

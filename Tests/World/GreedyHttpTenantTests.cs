@@ -35,7 +35,8 @@ public sealed class GreedyHttpTenantTests(GreedyHttpTenantTests.SmallProcess pro
         Assert.Equal([HttpStatusCode.OK], answers.Except([HttpStatusCode.ServiceUnavailable]));
     }
 
-    [Fact(Explicit = true)]
+    /// <summary>Only a limit on the heap shows records that no budget counts.</summary>
+    [Fact]
     public async Task Idle_streams_do_not_keep_their_records()
     {
         using var client = await process.ConnectAsync();

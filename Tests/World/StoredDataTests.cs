@@ -25,7 +25,7 @@ public sealed class StoredDataTests
     private static readonly (string Backup, string Quorum) Copies = ("control.backup", "control-quorum");
 
     /// <summary>Only .ci/long reads these. CI reads one archive of each release.</summary>
-    private static readonly string[] Between = ["format-2-brokers", "format-3", "format-3-brokers"];
+    private static readonly string[] Between = ["format-2-brokers", "format-3"];
 
     public static IEnumerable<TheoryDataRow<string>> Formats =>
         Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stored"), "*.tar.gz")

@@ -3,6 +3,7 @@ using Broker.Node.Fetching;
 using Broker.Node.Partitions;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Records;
+using Tests.Unit.Apis;
 using Tests.Unit.Cleaning;
 
 namespace Tests.Unit.Fetching;
@@ -26,6 +27,41 @@ public sealed class ConsumerBatchesTests
             // Without empty batches, the range of the file still goes to sendfile.
             Assert.Equal(full.Count == batches.Count, ReferenceEquals(stored, sent));
         }
+    }
+
+    /// <summary>Compaction keeps the last batch of each producer, if necessary without records.</summary>
+    [Fact]
+    public async Task A_fetch_from_a_compacted_topic_has_no_empty_batches()
+    {
+        await using var node = new DataNode();
+        var topic = node.Topic("t", settings: CompactedLog.Settings);
+        foreach (var id in Enumerable.Range(1, 4))
+        {
+            var batch = DataNode.Batch(
+                timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+                set: builder => (builder.ProducerId, builder.ProducerEpoch, builder.BaseSequence) = (id, 0, 0));
+            await node.ProduceAsync(topic, 0, batch);
+        }
+
+        var partition = topic.Find(0)!;
+        partition.Cleaning.Clean(long.MaxValue, new(1 << 20, 0.9, 4096, static _ => { }));
+        var stored = new List<int>();
+        partition.ReadCommitted(0, batches => stored.AddRange(RecordCounts(batches)));
+        Assert.Equal([0, 0, 1, 1], stored);
+
+        var fetched = await node.AskAsync(DataNode.Fetch(topic, (0, 0)), version: 10);
+        Assert.Equal([1], RecordCounts(fetched.Responses[0].Partitions[0].Records.Memory.Span).Distinct());
+    }
+
+    private static List<int> RecordCounts(ReadOnlySpan<byte> batches)
+    {
+        var counts = new List<int>();
+        for (var walk = new RecordBatchReader(batches); walk.MoveNext();)
+        {
+            counts.Add(walk.Header.RecordCount);
+        }
+
+        return counts;
     }
 
     private static byte[] RandomBatch(Random random, int offset)

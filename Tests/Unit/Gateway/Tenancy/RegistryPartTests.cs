@@ -9,6 +9,10 @@ using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using SchemaRegistry.Core.Languages;
+using SchemaRegistry.Core.Subjects;
+using SchemaRegistry.Service.Log;
+using SchemaRegistry.Service.State;
 using SchemaRegistry.Service.Tenants;
 using Tests.Unit.Control;
 using Tests.Unit.Quotas;
@@ -47,6 +51,32 @@ public sealed class RegistryPartTests : IDisposable
         Assert.Null(part.HomeOf("acme").WhyRefused);
         ledger.Execute(new FederationCommand.ChangeTenant("acme", ["eu"], Plan: null));
         Assert.StartsWith("tenant acme may not use region us, only eu. But us is the home of its schemas", part.HomeOf("acme").WhyRefused, StringComparison.Ordinal);
+    }
+
+    /// <summary>The lost home may have given the next ids to schemas that this region lacks.</summary>
+    [Fact]
+    public async Task After_a_failover_of_its_log_a_registry_leaves_out_ids()
+    {
+        using var ledger = ControlStore.Open(Path.Combine(_folder, "control"), Clock.System);
+        ledger.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
+        ledger.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
+        ledger.Execute(new FederationCommand.CreateTenant("acme", [], Plan: null));
+        ledger.Execute(new FederationCommand.CreateTopic("acme", "_schemas", 1, "us", ["eu"], new Dictionary<string, string>()));
+        ledger.Execute(new FederationCommand.NoteHome("acme", "_schemas", Guid.NewGuid()));
+        ledger.Execute(new FederationCommand.FailOverTopic("acme", "_schemas", "us", "eu", new([], SilentMs: 70)));
+        ledger.Execute(new FederationCommand.NoteFenced("acme", "_schemas", 2, [0]));
+        ledger.Execute(new FederationCommand.NotePromoted("acme", "_schemas", new RegionId("eu"), 2, [0]));
+        using var peers = new RegionPeers(static () => [], Clock.System);
+        await using var part = await StartAsync(ledger, peers);
+        await using var registry = new TenantRegistry("acme", new MemorySchemaLog(new()), new TenantRegistryOptions
+        {
+            Languages = SchemaLanguages.Of, Settings = new(), Clock = Clock.System, Logger = NullLogger.Instance,
+            WriteTimeout = TimeSpan.FromMinutes(1), Home = () => part.HomeOf("acme"),
+        });
+
+        var register = new RegisterSchema("s", new() { Text = "\"int\"" }, Normalize: false, Force: false);
+        var written = await registry.ExecuteAsync(register, CancellationToken.None);
+        Assert.InRange(Assert.IsType<RegistryReply.Registered>(written.Reply).Schema.Id, 100_000, int.MaxValue);
     }
 
     [Fact]

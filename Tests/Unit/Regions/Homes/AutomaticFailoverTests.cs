@@ -46,6 +46,19 @@ public sealed class AutomaticFailoverTests
         Assert.True(ledger.Image.Leases["eu"] > 0);
     }
 
+    [Fact]
+    public async Task Without_a_quorum_the_brokers_get_no_lease()
+    {
+        var (ledger, brokers) = (Open(Clock.System), new Brokers());
+        ledger.Fails = static _ => true;
+        await using var lease = new RegionLease(Eu, ledger, brokers, Clock.System, NullLogger.Instance);
+        await Wait.UntilAsync(() => lease.Trouble?.Contains("no quorum", StringComparison.Ordinal) == true);
+        Assert.Empty(brokers.Topics);
+
+        ledger.Fails = static _ => false;
+        await Wait.UntilAsync(() => brokers.Topics.Contains(TopicId));
+    }
+
     private MemoryLedger Open(Clock clock)
     {
         var ledger = new MemoryLedger(clock);

@@ -19,6 +19,12 @@ public sealed class RunningRegions : IAsyncLifetime
 
     public HttpClient Http { get; } = new();
 
+    /// <summary>The properties of the brokers. Changes apply from the next start on.</summary>
+    public Dictionary<string, string> Properties { get; } = new() { ["group.initial.rebalance.delay.ms"] = "0" };
+
+    /// <summary>The tenants file of the schema registry; null for none.</summary>
+    public string? TenantsFile { get; init; }
+
     /// <summary>The port of the broker in eu.</summary>
     public int BrokerPort => 19092 + _offset;
 
@@ -30,9 +36,12 @@ public sealed class RunningRegions : IAsyncLifetime
     {
         var options = new Up.UpOptions
         {
-            Regions = [new("eu"), new("us")], DataFolder = _folder, PortOffset = _offset, Properties = new Dictionary<string, string> { ["group.initial.rebalance.delay.ms"] = "0" },
+            Regions = [new("eu"), new("us")], DataFolder = _folder, PortOffset = _offset, Properties = Properties,
         };
-        var federation = new FederationOptions { DataFolder = _folder, Regions = Up.UpRegions.Of(options), IsDemo = true };
+        var federation = new FederationOptions
+        {
+            DataFolder = _folder, Regions = Up.UpRegions.Of(options), IsDemo = true, TenantsFile = TenantsFile,
+        };
         _host = await FederationHost.StartAsync(federation, NullLoggerFactory.Instance, CancellationToken.None);
     }
 

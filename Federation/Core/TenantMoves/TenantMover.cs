@@ -161,7 +161,7 @@ public sealed class TenantMover
         yield return work.Topics.Stop();
 
         // A request of the mirror that was on its way may create a topic once more.
-        for (var round = 0; round < 2 && work.Run.Move.IsPrepared; round++)
+        for (var round = 0; round < 2 && work.Run.Move.IsPrepared && !IsOnTarget(work.Run); round++)
         {
             yield return work.Run.Wait(round * RetryAfter);
             yield return All.One(work.Topics.DeleteAll(work.Groups));
@@ -169,4 +169,7 @@ public sealed class TenantMover
 
         yield return work.Run.GoTo(null);
     }
+
+    /// <summary>A tenant whose cluster was lost may have got the target. The topics there are then its own, and no copies.</summary>
+    private static bool IsOnTarget(MoveRun run) => run.Machine.Image.PlacementOf(run.Machine.Region, run.Tenant.Name) == run.To;
 }

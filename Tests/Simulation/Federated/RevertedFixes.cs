@@ -47,6 +47,9 @@ internal static class RevertedFixes
     [Hook(typeof(LastCopy), "IsNeeded", Bug = "LastCopyDeleted")]
     public static bool IsNotNeeded(object check, object copy) => false;
 
+    [Hook(typeof(TenantMover), "IsOnTarget", Bug = "LastCopyDeleted")]
+    public static bool IsElsewhere(object run) => false;
+
     [Hook(typeof(PartitionFollowing), "KeepAcknowledged", Bug = "FollowerKeepsNothing")]
     public static AppendOutcome? KeepNothing(object following, object log, object replica, long offset) => null;
 

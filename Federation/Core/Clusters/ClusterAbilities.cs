@@ -24,7 +24,7 @@ public sealed class ClusterAbilities
     private static readonly ClusterAbilities OfKafka = new(new()
     {
         [Guarantee.EqualBytes] = "Apache Kafka gets the same committed records at the same offsets, but in other batches, and without open "
-            + "and aborted transactions. Transaction markers fill its gaps, and kafka-python 2.0.2 mistakes them for records",
+            + "and aborted transactions",
         [Guarantee.FencingAtBroker] = "Apache Kafka cannot refuse writes to a mirror or a former home, so all clients must write through gateways",
         [Guarantee.Forks] = "Apache Kafka cannot truncate a log, so a region with records that the home lacks follows again only after `fed moves discard`",
         [Guarantee.ConsistentCut] = "with Apache Kafka, a bundle's failover is not atomic: the new home may have parts of its last "

@@ -50,6 +50,11 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
         r.ToCluster(request);
 
+        if (r.Version <= SkippedMarkers.LastVersion)
+        {
+            r.Connection.Fetches.Markers.Skip(r, request);
+        }
+
         // Any broker refuses an unknown isolation level, with an error for each partition.
         var isWhole = r.Cluster.Routes.IsSingle || request.IsolationLevel is not (0 or 1);
         return isWhole && request is { SessionId: 0, SessionEpoch: -1 } ? ServeWholeAsync(r, request) : GatherAsync(r, request);
@@ -129,6 +134,11 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             var replaced = r.ReplacementOf(topic.Topic, topic.TopicId);
             foreach (var partition in topic.Partitions)
             {
+                if (r.Version <= SkippedMarkers.LastVersion)
+                {
+                    r.Connection.Fetches.Markers.Remove(r, topic.Topic, partition);
+                }
+
                 r.Connection.Traffic.CountRead(r.Tenant.Names.Tenant.Name, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);
                 epochs?.Apply(TopicOf(topic), r.Arrival.EpochShift, MemoryMarshal.AsMemory(partition.Records.Memory).Span);
                 replaced?.Show(partition);

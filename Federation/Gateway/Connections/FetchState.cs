@@ -25,6 +25,8 @@ internal sealed class FetchState(FrameMemory memory)
     /// <summary>How the last fetch was translated.</summary>
     public Translation? Translation { get; private set; }
 
+    public SkippedMarkers Markers => LazyInitializer.EnsureInitialized(ref field, static () => new());
+
     /// <summary>Whether the state of the last fetch could not be kept.</summary>
     public bool WasDropped { get; private set; }
 

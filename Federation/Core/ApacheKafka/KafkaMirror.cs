@@ -94,6 +94,14 @@ public sealed class KafkaMirror(RegionId region) : IReactor<KafkaMirrorInput, Ka
         var settings = new KafkaSettings(topic.Kafka, target.KafkaBug == KafkaBug.TimestampsReplaced ? open.Configs : KafkaSettings.OfMirror(open.Configs));
         yield return All.One(topic.Kafka.Grow(open.PartitionCount));
         yield return All.One(settings.Apply());
+        if (settings.ShorterRetention is { } name)
+        {
+            // After a failover, all regions would follow this mirror's log start.
+            var why = $"Apache Kafka in {region} does not accept the topic's {name}, and would delete records that the home keeps";
+            result(Refused(open, ErrorCode.InvalidConfig, $"{why}. Allow that value there, or lower it"));
+            yield break;
+        }
+
         yield return topic.Kafka.ReadOffsets(LogPlace.Start, out var starts);
         yield return topic.Kafka.ReadOffsets(LogPlace.Committed, out var ends);
         var partitions = starts.Zip(ends).Select(static (log, i) => new CopyEnd(i, log.First, log.Second)).Where(static log => log is { LogStart: >= 0, LogEnd: >= 0 });

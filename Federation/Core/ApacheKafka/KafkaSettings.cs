@@ -52,6 +52,9 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     /// <summary>The settings that the topic has not got, for operators; null if there are none.</summary>
     public string? Remark => _leftOut.Count == 0 ? null : $"Apache Kafka does not accept {string.Join(", ", _leftOut)}";
 
+    /// <summary>A setting that the cluster has refused, and by whose own value it deletes records sooner; null if there is none.</summary>
+    internal string? ShorterRetention { get; private set; }
+
     /// <summary>The settings of a mirror whose home has these. It gets the home's defaults as its own settings.</summary>
     public static ImmutableSortedDictionary<string, string> OfMirror(ImmutableSortedDictionary<string, string> home) =>
         HomeDefaults.Effective(home).SetItems(ForMirrors);
@@ -166,6 +169,10 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
                 }
             }
         }
+
+        static ulong Kept(string? value) => long.TryParse(value, out var limit) && limit >= 0 ? (ulong)limit : ulong.MaxValue;
+        ShorterRetention = present.Where(one => one.Name is "retention.ms" or "retention.bytes" && _leftOut.Contains(one.Name))
+            .FirstOrDefault(one => Kept(one.Value) < Kept(wanted.GetValueOrDefault(one.Name)))?.Name;
 
         // Another process may have made the change a moment ago. A record that gets the broker's time cannot be corrected.
         if (wanted.GetValueOrDefault(TimestampType) is { } type)

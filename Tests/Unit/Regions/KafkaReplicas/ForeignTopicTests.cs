@@ -49,6 +49,20 @@ public sealed class ForeignTopicTests
         Assert.Empty(_model.Topics[topic.Name].Configs);
     }
 
+    [Theory]
+    [InlineData("-1", "retention.ms")]
+    [InlineData("8", "retention.ms")]
+    [InlineData("6", null)]
+    public void A_refused_retention_counts_only_if_the_cluster_keeps_less(string wanted, string? shorter)
+    {
+        _model.Create(Orders.ClusterName, 1).Configs = Orders.Configs.Add("retention.ms", "7");
+        var settings = new KafkaSettings(new(Orders.ClusterName), Orders.Configs.Add("retention.ms", wanted));
+        var refusal = new IncrementalAlterConfigsResponse { Responses = [new() { ErrorCode = (short)ErrorCode.PolicyViolation }] };
+        bool IsChange(RegionCall? call) => call is KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>;
+        Assert.Null(Run(settings.Apply(), call => IsChange(call) ? refusal : null));
+        Assert.Equal(shorter, settings.ShorterRetention);
+    }
+
     [Fact]
     public void The_remedy_for_records_without_a_key_keeps_old_records()
     {

@@ -84,6 +84,9 @@ public sealed record BridgeOptions
     /// <summary>Returns whether the home of a tenant's topic is Apache Kafka.</summary>
     public Func<string, string, bool> IsHomeOnKafka { get; init; } = static (_, _) => false;
 
+    /// <summary>Reports that a tenant's topic gets an idempotency key that holds only until the topic grows.</summary>
+    public Action<string, string> NoteKey { get; init; } = static (_, _) => { };
+
     /// <summary>Returns the doctor's findings that a tenant's client may see; null: the route is not served.</summary>
     public Func<Audience, CancellationToken, Task<DoctorReport>>? Examine { get; init; }
 

@@ -95,9 +95,10 @@ internal static class MoveCommands
         {
             Description = "Fail over even if the region does not answer. Records that only this region has are then missing. When it returns, it keeps them in a separate topic, which `fed moves` shows",
         };
+        var duplicates = TopicCommands.AcceptDuplicates("a new home on Apache Kafka may store a producer's last batches again");
         return new Command("failover", "Moves a lost region's homes and applications. A region that still answers hands them over without loss.")
             {
-                region, cluster, To, acceptLoss, OnlyTenant, WithClients, NoClients, PlanCommand.Build(),
+                region, cluster, To, acceptLoss, duplicates, OnlyTenant, WithClients, NoClients, PlanCommand.Build(),
             }.WithTransactionOptions()
             .Does((client, parsed, format, cancel) => LeaveAsync(
                 client,
@@ -105,7 +106,7 @@ internal static class MoveCommands
                 new MoveBody
                 {
                     From = parsed.GetValue(region), Cluster = parsed.GetValue(cluster), To = parsed.GetValue(To), Failover = true,
-                    AcceptLoss = parsed.GetValue(acceptLoss),
+                    AcceptLoss = parsed.GetValue(acceptLoss), AcceptDuplicates = parsed.GetValue(duplicates) ? true : null,
                 }.With(parsed),
                 format,
                 cancel));

@@ -63,7 +63,11 @@ internal static class TopicCommands
                 + "The name can be several names or patterns, such as \"orders-*,payments\"",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "With --adopt: only check the topics" };
-        return new Command("create", "Creates a topic, and waits until its home and its mirrors exist") { Name, partitions, home, mirror, activeActive, config, failover, adopt, dryRun, Tenant }
+        var duplicates = AcceptDuplicates("an automatic failover to Apache Kafka may store a producer's last batches again");
+        return new Command("create", "Creates a topic, and waits until its home and its mirrors exist")
+            {
+                Name, partitions, home, mirror, activeActive, config, failover, duplicates, adopt, dryRun, Tenant,
+            }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var body = new CreateTopicBody
@@ -75,6 +79,7 @@ internal static class TopicCommands
                     ActiveActive = parsed.GetValue(activeActive) is { } regions ? Regions([regions]) : null,
                     Configs = Pairs(parsed.GetValue(config) ?? [], static name => $"leave it out for the cluster's default. Later, `fed topic alter --delete-config {name}` returns to that"),
                     Failover = parsed.GetValue(failover),
+                    AcceptDuplicates = parsed.GetValue(duplicates) ? true : null,
                     Tenant = parsed.GetValue(Tenant),
                     Adopt = parsed.GetValue(adopt),
                     DryRun = parsed.GetValue(dryRun),
@@ -116,7 +121,11 @@ internal static class TopicCommands
         var config = Config("A setting to change, such as retention.ms=7d; repeatable. Other settings stay. Mirrors get it too");
         var reset = new Option<string[]>("--delete-config") { Description = "A setting that returns to the cluster's default; repeatable", AllowMultipleArgumentsPerToken = true };
         const string Description = "Changes settings or the failover mode, or adds partitions, mirrors, or regions that write to an active-active topic";
-        return new Command("alter", Description) { Name, config, reset, partitions, failover, mirror, activeActive, Tenant, Region }
+        var duplicates = AcceptDuplicates("Apache Kafka may store records twice, after an automatic failover or when the topic grows");
+        return new Command("alter", Description)
+            {
+                Name, config, reset, partitions, failover, duplicates, mirror, activeActive, Tenant, Region,
+            }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var settings = Changes(parsed.GetValue(config) ?? [], parsed.GetValue(reset) ?? []);
@@ -132,6 +141,7 @@ internal static class TopicCommands
                 }
 
                 await Differences.OfMirrorsAsync(client, parsed.GetValue(Tenant), body.ActiveActive ?? body.Mirrors, cancel).ConfigureAwait(false);
+                body = body with { AcceptDuplicates = parsed.GetValue(duplicates) ? true : null };
                 var call = TopicCalls.Alter(parsed.GetValue(Name)!, parsed.GetValue(Tenant), body, parsed.GetValue(Region));
                 var (topic, code) = await client.SendAsync(call, cancel).ConfigureAwait(false);
                 Print(parsed, topic, code, format);
@@ -187,6 +197,8 @@ internal static class TopicCommands
     }
 
     private static Option<string[]> Mirror(string description) => new("--mirror") { Description = description, AllowMultipleArgumentsPerToken = true };
+
+    internal static Option<bool> AcceptDuplicates(string harm) => new("--accept-duplicates") { Description = $"Accept that {harm}" };
 
     internal static Option<string> Failover() => new Option<string>("--failover")
     {

@@ -67,6 +67,8 @@ public sealed class GatewayNode : IAsyncDisposable
 
     internal GatewayApplications Applications => _services.Applications;
 
+    internal LastUses LastUses => _services.LastUses;
+
     /// <summary>The connected clients by tenant and library. If a tenant's clients have very many libraries, only the most frequent ones.</summary>
     public IReadOnlyList<ConnectedClients> Clients() => ConnectedClients.Limit(
         _listeners.SelectMany(static listener => listener.Clients)

@@ -114,7 +114,7 @@ public sealed class AdoptionTests(ITestOutputHelper output) : IAsyncDisposable
         await UntilAsync("the mirror follows", () => Task.Run(() => Read(Tenant.Client("us"), "tiered").SequenceEqual(Stored("tiered"))));
         await _federation["eu"].KillAsync();
         _ordersAtRisk = _orders.Count + 1;
-        await FedAsync("failover --no-clients --region eu --to us --accept-loss");
+        await FedAsync("failover --no-clients --region eu --to us --accept-loss --accept-duplicates");
         await OrdersContinueAsync();
         await WriteTimedAsync("us");
         await CommitAsync(Tenant.Client("us"), "reports", "timed", _timed[1]);

@@ -379,7 +379,9 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         }
 
         await _eu.KillAsync();
-        await Wait.UntilAsync(async () => (await FedAsync("failover", "--no-clients", "--region", "eu", "--to", "us", "--accept-loss")).Output.Contains("orders", StringComparison.Ordinal), () => "no failover");
+        var failover = "failover --no-clients --region eu --to us --accept-loss --accept-duplicates".Split(' ');
+        await Wait.UntilAsync(
+            async () => (await FedAsync(failover)).Output.Contains("orders", StringComparison.Ordinal), () => "no failover");
         JsonElement report = default;
         await Wait.UntilAsync(async () => (report = await MoveAsync("moves")).GetProperty("state").GetString() == "done", () => $"{report}");
         Assert.Equal("possible", report.GetProperty("loss").GetString());
@@ -410,7 +412,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         const string Topic = "payments";
         await _regions.UntilAllVoteAsync();
         await _regions.FedAsync(
-            "ap", $"topic create {Topic} --partitions {Partitions} --home eu --mirror us --failover auto --config rpo.max=1h".Split(' '));
+            "ap", $"topic create {Topic} -p {Partitions} --home eu --mirror us --failover auto --accept-duplicates -c rpo.max=1h".Split(' '));
         await _regions.FedAsync("ap", "topic", "alter", Topic, "--config", "rpo.max=0");
         using var local = Producer(_regions.Gateway("eu"));
         await WriteAsync(local, Topic, 1, 10, "acknowledged");

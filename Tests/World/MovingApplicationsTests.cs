@@ -51,7 +51,7 @@ public sealed class MovingApplicationsTests
         var former = Array.ConvertAll(protocols, protocol => ConsumeTo(regions.Gateway("eu"), protocol, 10));
         await regions["eu"].KillAsync();
         Array.ForEach(former, static member => member.Dispose());
-        await regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss");
+        await regions.FedAsync("us", "failover", "--no-clients", "--region", "eu", "--accept-loss", "--accept-duplicates");
         foreach (var protocol in protocols)
         {
             using var member = ConsumeTo(regions.Gateway("us"), protocol, 110);

@@ -151,7 +151,7 @@ public sealed class SharedCopyTests
         await eu.KillAsync();
         eu.Network.Reset();
         eu.Network.Join();
-        await FedAsync("failover --no-clients --region eu --accept-loss");
+        await FedAsync("failover --no-clients --region eu --accept-loss --accept-duplicates");
         var written = await WriteAsync("failed over", count: 10);
         Read("us", "leaving", written);
         if (losesDisk)

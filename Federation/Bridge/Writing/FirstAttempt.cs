@@ -16,8 +16,9 @@ internal static class FirstAttempt
     /// Throws <see cref="ProblemException"/> if a partition that may have the key does not answer, or if there are too many.
     /// </summary>
     /// <param name="known">How many partitions the topic has at least.</param>
+    /// <param name="cannotSearch">Called if the brokers do not know this question, as those of Apache Kafka.</param>
     public static async Task<int?> PartitionsAsync(
-        GatewayConnection connection, string topic, int known, KeyedProducer keyed, CancellationToken cancel)
+        GatewayConnection connection, string topic, int known, KeyedProducer keyed, Action cannotSearch, CancellationToken cancel)
     {
         if (known > KeyedProducer.MaxPartitions)
         {
@@ -55,9 +56,11 @@ internal static class FirstAttempt
 
         if (answers.Count < known || answers.Exists(static answer => answer.TopicPartitions == 0))
         {
+            cannotSearch();
             return null;
         }
 
-        return present > known ? await PartitionsAsync(connection, topic, present, keyed, cancel).ConfigureAwait(false) : known;
+        return present <= known ? known
+            : await PartitionsAsync(connection, topic, present, keyed, cannotSearch, cancel).ConfigureAwait(false);
     }
 }

@@ -90,9 +90,15 @@ internal sealed class TopicWriter(Session session, string topic, int partitions)
             return (new(topic, keyed), Partitions);
         }
 
+        void NoteKey() => options.NoteKey(session.Tenant, topic);
+        if (isOnKafka && options.FindsKeys())
+        {
+            NoteKey();
+        }
+
         // On the connection of the writes, the question would hold up all others until the home has answered.
         var first = isOnKafka || !options.FindsKeys() ? null : await session.AskAsync(
-            connection => FirstAttempt.PartitionsAsync(connection, topic, Partitions, keyed, cancel), cancel, isPatient: true)
+            connection => FirstAttempt.PartitionsAsync(connection, topic, Partitions, keyed, NoteKey, cancel), cancel, isPatient: true)
             .ConfigureAwait(false);
         var count = first ?? Partitions;
         var (plain, named) = (keyed.Sequence, keyed.SequenceWith(Math.Min(count, KeyedProducer.MaxPartitions)));

@@ -34,6 +34,8 @@ internal static class HomeChanges
         var accepts = isFailover
             ? form.Check("accept-loss", "Accept the loss of records", $"Needed if {region} does not answer. Records that only it has are missing until it returns with its disks.")
             : AcceptsWait(form);
+        var repeats = isFailover && form.Check(
+            "accept-duplicates", "Accept duplicates", "Needed for a new home on Apache Kafka, which may store the last batches again.");
         var aborts = form.Check("abort-transactions", "Abort transactions that stay open", "Their records are lost.");
         var leaves = form.Check("no-clients", "Move only the homes", $"Applications keep using {region}. Start no consumer elsewhere.");
         var description = isFailover ? "Its homes and applications go to other regions. If it still answers, no record is lost."
@@ -42,7 +44,7 @@ internal static class HomeChanges
         {
             Command = (isFailover ? new FedCommand("failover").With("--region", region).With("--to", to).WithFlag("--accept-loss", accepts)
                 : new FedCommand("region drain", region).With("--to", to).WithFlag("--accept-wait", accepts))
-                .WithFlag("--abort-transactions", aborts).WithFlag("--no-clients", leaves),
+                .WithFlag("--accept-duplicates", repeats).WithFlag("--abort-transactions", aborts).WithFlag("--no-clients", leaves),
             IsOfFederation = true,
             Confirmation = region,
             Preview = async () =>
@@ -67,6 +69,7 @@ internal static class HomeChanges
                 var move = new MoveBody
                 {
                     From = region, To = to, Failover = isFailover, AcceptLoss = isFailover && accepts,
+                    AcceptDuplicates = repeats ? true : null,
                     AcceptWait = !isFailover && accepts ? true : null, AbortTransactions = aborts ? true : null,
                 };
                 var homes = leaves ? await SendAsync(visit, move) : await SendIfAnyAsync(visit, move);

@@ -117,6 +117,12 @@ internal static class TopicEndpoints
             return Problems.Result(StatusCodes.Status400BadRequest, why);
         }
 
+        if (body.AcceptDuplicates is not true && await options.Control.Failover
+            .WhyDuplicatesAsync(tenant, body.Name, failover, [home, .. body.Mirrors ?? []], cancel).ConfigureAwait(false) is { } duplicates)
+        {
+            throw RefusedException.Invalid(duplicates);
+        }
+
         var command = new FederationCommand.CreateTopic(
             tenant, body.Name, body.Partitions ?? 1, home, body.Mirrors ?? [], configs) { Failover = failover };
         return body.Adopt
@@ -189,7 +195,20 @@ internal static class TopicEndpoints
             throw RefusedException.Invalid("nothing to alter: set `configs`, `partitions`, `failover`, `mirrors` or `activeActive`");
         }
 
-        if ((await options.Control.Finder.FindAsync(tenant, name, region, isChange: true, cancel).ConfigureAwait(false)).Local is { } local)
+        var local = (await options.Control.Finder.FindAsync(tenant, name, region, isChange: true, cancel).ConfigureAwait(false)).Local;
+        if (body.AcceptDuplicates is not true)
+        {
+            var (image, mode) = (options.Control.Tenants.Ledger.Image, body.Failover is null ? (FailoverMode?)null : failover);
+            var added = local is null ? newRegions : [local.Home.Name, .. newRegions];
+            var duplicates = await options.Control.Failover.WhyDuplicatesAsync(tenant, name, mode, added, cancel).ConfigureAwait(false)
+                ?? (body.Partitions is null ? null : PartitionRules.WhyKeysRepeat(image, tenant, name, options.Clock.WallMs));
+            if (duplicates is not null)
+            {
+                throw RefusedException.Invalid(duplicates);
+            }
+        }
+
+        if (local is not null)
         {
             var altered = await AlterLocalAsync(options, local, body, failover, settings, cancel).ConfigureAwait(false);
             return await AlteredAsync(altered).ConfigureAwait(false);

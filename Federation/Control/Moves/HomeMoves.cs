@@ -62,6 +62,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         var request = new MoveRequest(chosen, body.To)
         {
             IsFailover = body.Failover, AcceptsLoss = body.AcceptLoss, AcceptsWait = body.AcceptWait is true, Transactions = WaitOf(body),
+            AcceptsDuplicates = body.AcceptDuplicates is true,
         };
         var isLeaving = body is { From: not null, Topics: null or [], Bundle: null };
         try

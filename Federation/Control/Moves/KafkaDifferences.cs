@@ -14,7 +14,7 @@ internal static class KafkaDifferences
 {
     private static readonly Guarantee[] OfMirror = [Guarantee.EqualBytes, Guarantee.FencingAtBroker, Guarantee.Forks];
     private static readonly Guarantee[] OfMove = [Guarantee.FencingAtBroker];
-    private static readonly Guarantee[] OfFailover = [.. OfMove, Guarantee.ProducerSequences, Guarantee.Forks];
+    private static readonly Guarantee[] OfFailover = [.. OfMove, Guarantee.Forks];
 
     /// <summary>For new mirrors of a tenant in some regions. Those that do not answer are left out.</summary>
     public static async Task<string[]> OfMirrorsAsync(TenantId tenant, IEnumerable<IRegionPeer> regions, CancellationToken cancel)

@@ -20,6 +20,26 @@ public sealed class TopicFailover(ControlNode control, IControlLedger ledger)
             : null;
     }
 
+    /// <summary>Why a change needs the operator's consent: the topic could then fail over to Apache Kafka by itself. Null if not.</summary>
+    /// <param name="mode">The new mode; null if it stays.</param>
+    /// <param name="added">The regions that get the topic.</param>
+    internal async Task<string?> WhyDuplicatesAsync(
+        string tenant, string name, FailoverMode? mode, IEnumerable<string> added, CancellationToken cancel)
+    {
+        var topic = ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name));
+        var present = topic?.Mirrors.Add(topic.Home) ?? [];
+        if ((mode ?? topic?.Failover) != FailoverMode.Auto || (topic?.Failover == FailoverMode.Auto && present.Any(topic.IsOnKafka)))
+        {
+            return null;
+        }
+
+        string[] regions = [.. added, .. present.Select(static region => region.Name)];
+        var differences = await control.DifferencesAsync(new() { Tenant = tenant }, regions, cancel).ConfigureAwait(false);
+        return regions is [] || differences is [] ? null
+            : $"topic {name} would fail over to Apache Kafka by itself, which stores again what the lost home has stored without an "
+                + "acknowledgement: accept that with --accept-duplicates of `fed topic create` or `fed topic alter`";
+    }
+
     /// <summary>Changes a topic's mode, and waits until its home has confirmed it.</summary>
     public async Task<ControlOutcome> SetAsync(string tenant, string name, FailoverMode mode, CancellationToken cancel)
     {

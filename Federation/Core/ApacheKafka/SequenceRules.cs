@@ -19,7 +19,7 @@ internal static class SequenceRules
         var added = note.Topics.Sum(topic => topic.Producers.Count - (present.Topics.GetValueOrDefault(topic.Topic)?.Producers.Count ?? 0));
         if (present.Count + added > Limits.MaxMovedSequences)
         {
-            return new([], FederationReply.Refused(FederationError.Conflict, $"the last moves have {present.Count} producers' sequences"));
+            return new([], FederationReply.Refused(FederationError.Conflict, "the ledger has no room for more producers' sequences"));
         }
 
         var untilMs = now.WallMs + (long)FormerSequences.Duration.TotalMilliseconds;
@@ -40,10 +40,14 @@ internal static class SequenceRules
     /// <summary>Reads the producers of topics that accept no more writes, and stores their sequences.</summary>
     /// <param name="kafkaIds">The ids on the cluster to which the topics move, by their names.</param>
     /// <param name="cluster">The cluster that they leave; null for that of the machine.</param>
-    public static IEnumerable<RegionCall> Store(RegionMachine machine, Dictionary<string, Guid> kafkaIds, string? cluster = null)
+    /// <param name="giveUp">Ends the move with a reason.</param>
+    /// <param name="mayNotDescribe">Whether the move continues if that cluster does not describe its producers.</param>
+    public static IEnumerable<RegionCall> Store(
+        RegionMachine machine, Dictionary<string, Guid> kafkaIds, Func<string, IEnumerable<RegionCall>> giveUp, string? cluster = null,
+        bool mayNotDescribe = false)
     {
         var found = new List<ProducerSample>();
-        yield return ActiveProducers.Read(kafkaIds.Keys, found, needsAll: true) with { Cluster = cluster };
+        yield return ActiveProducers.Read(kafkaIds.Keys, found, needsAll: true) with { Cluster = cluster, MayFail = mayNotDescribe };
         var topics = found.Where(static one => one.Last is { Sequence: >= 0 } && !GapMarkers.IsOfLink(one.ProducerId))
             .GroupBy(static one => one.Topic).Select(same => SequencesOf(machine, same.Key, kafkaIds[same.Key], same)).ToList();
         if (topics.Count == 0)
@@ -51,13 +55,10 @@ internal static class SequenceRules
             yield break;
         }
 
-        // During an upgrade, the ledger refuses them. The move goes on all the same.
-        var note = new Execute(new FederationCommand.NoteSequences(topics)) { MayFail = true };
+        var note = new Execute(new FederationCommand.NoteSequences(topics));
         yield return note;
-        if ((note.Failure?.Message ?? (note.Result.Error == FederationError.None ? null : note.Result.Message)) is { } why)
-        {
-            yield return new Log($"gateways will not recognize batches that are repeated after the move of {topics[0].Topic}: {why}", true);
-        }
+        yield return All.One(note.Result.Error == FederationError.None ? [] : giveUp(
+            $"Apache Kafka could store batches twice: {note.Result.Message}. Try again in {FormerSequences.Duration.Minutes} minutes"));
     }
 
     /// <summary>One round of the procedure that removes the sequences when the last of them have ended.</summary>

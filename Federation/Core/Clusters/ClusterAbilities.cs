@@ -11,7 +11,6 @@ public enum Guarantee
     ConsistentCut,
     BoundedLoss,
     AutomaticFailover,
-    ProducerSequences,
 }
 
 /// <summary>
@@ -29,8 +28,6 @@ public sealed class ClusterAbilities
         [Guarantee.Forks] = "Apache Kafka cannot truncate a log, so a region with records that the home lacks follows again only after `fed moves discard`",
         [Guarantee.ConsistentCut] = "with Apache Kafka, a bundle's failover is not atomic: the new home may have parts of its last "
             + "transactions, and its groups may repeat or skip their input. Planned moves are exact",
-        [Guarantee.ProducerSequences] = "Apache Kafka does not get producers' sequences, so if the old home does not "
-            + "answer, a batch that it has stored without an acknowledgement may be stored twice",
     });
 
     private readonly Dictionary<Guarantee, string> _missing;

@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy.Accounts;
 using Kernel;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -50,6 +51,19 @@ internal static class PartitionRules
             : new(
                 [.. topics.Where(topic => topic.Partitions < add.Partitions).Select(topic => new FederationRecord.PartitionsAdded(add.Tenant, topic.Name, add.Partitions))],
                 new FederationReply(FederationError.None, Topic: topics.First(topic => topic.Partitions == present) with { Partitions = add.Partitions }));
+    }
+
+    /// <summary>
+    /// Why more partitions need the operator's consent; null if they do not. A request that is repeated with its idempotency key would go
+    /// to other partitions, and Apache Kafka can be asked for a key only by listing all of them. It keeps them for a day.
+    /// </summary>
+    public static string? WhyKeysRepeat(FederationImage image, string tenant, string name, long nowMs)
+    {
+        var (days, whole) = (UseRules.DaysOf(image, tenant, UseKind.Key), ActiveActiveTopic.WholeOf(image, new(tenant), name) ?? name);
+        var names = image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, whole))?.RegionalNames.Append(whole) ?? [name];
+        return !names.Any(one => days.TryGetValue(one, out var day) && day >= UseRules.DayOf(nowMs) - 1) ? null
+            : $"topic {name} is on Apache Kafka, and has got idempotency keys today or yesterday. A request that is repeated after the "
+                + "topic has grown would be stored twice. Pause these writers, and run `fed topic alter` with --accept-duplicates";
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.PartitionsAdded added) =>

@@ -80,10 +80,10 @@ internal sealed class HomeUnit(
         yield return All.One(TieredTopics.MayHaveRemoteRecords(topic) ? CheckBucket() : []);
         if (topic.KafkaReplicaIn(Move.To) is { } target && !topic.IsCommitLog)
         {
-            yield return All.One(ApacheKafka.SequenceRules.Store(machine, new() { [topic.ClusterName] = target.TopicId }));
+            yield return All.One(ApacheKafka.SequenceRules.Store(machine, new() { [topic.ClusterName] = target.TopicId }, GiveUp));
         }
 
-        yield return All.One(Report());
+        yield return All.One(_isWaiting ? [] : Report());
     }
 
     public IEnumerable<RegionCall> Drain() => Move.IsFailover ? Gather() : AwaitLink();

@@ -47,6 +47,9 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>A home that does not answer is given up.</summary>
     public bool AcceptsLoss { get; init; }
 
+    /// <summary>It is given up also for a home on Apache Kafka, which does not get its producers' sequences.</summary>
+    public bool AcceptsDuplicates { get; init; }
+
     /// <summary>The moves begin even if the new homes lack many records.</summary>
     public bool AcceptsWait { get; init; }
 
@@ -318,7 +321,10 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield return All.One(move.FindMirror(topic, _reports, found => hasMirror = found));
         }
 
-        if (AcceptsLoss && hasMirror != false)
+        // Operators have accepted this for a topic with automatic failover. The registry's writes cannot be repeated.
+        var mayRepeat = !AcceptsDuplicates && topic is { Failover: FailoverMode.Manual, IsSchemaLog: false }
+            && _machine.Image.LedBy(topic).Any(member => member.IsOnKafka(new(move.To)));
+        if (AcceptsLoss && hasMirror != false && !mayRepeat)
         {
             var failover = move.Failover(_machine.Image, topic, _reports) with { Lease = hasLeaseEnded ? lease : null };
             yield return All.One(move.Decide(failover));
@@ -330,7 +336,16 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield return new Execute(new FederationCommand.CancelMove(topic.Tenant.Name, topic.Name));
         }
 
-        move.Refusal = AcceptsLoss ? $"{move.To} has no mirror of {NameOf(topic)} yet, so it cannot become its home"
-            : $"{from} does not hand over {NameOf(topic)}; records that only {from} has would be missing: accept that with --accept-loss";
+        var loss = $"{from} does not hand over {NameOf(topic)}; records that only {from} has would be missing: "
+            + "accept that with --accept-loss";
+        var duplicates = $"{move.To} has {NameOf(topic)} on Apache Kafka, which would store again what {from} has stored without an "
+            + "acknowledgement: accept that with --accept-duplicates";
+        move.Refusal = (AcceptsLoss, hasMirror, mayRepeat) switch
+        {
+            (false, _, false) => loss,
+            (false, _, true) => $"{loss}. {duplicates}",
+            (true, false, _) => $"{move.To} has no mirror of {NameOf(topic)} yet, so it cannot become its home",
+            _ => duplicates,
+        };
     }
 }

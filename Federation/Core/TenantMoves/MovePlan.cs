@@ -70,7 +70,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         yield return All.Calls([source.Read(withSettings: true), target.Read(), transactions, new ReadGroups(tenant) { Cluster = From }, new ReadGroups(tenant) { Cluster = to }]);
         source.RequireLeaders();
         target.LeaveOutSharedCopies(machine.Image);
-        _refusal = MoveConflicts.WhyNotMovable(machine.Image, Region, tenant, toKind.Result) ?? WhyNotCopied(source, target);
+        _refusal = MoveConflicts.WhyNotMovable(machine.Image, Region, tenant, toKind.Result) ?? WhyNotCopied(source, target)
+            ?? WhyDuplicates(toKind.Result);
         if (_refusal is null)
         {
             var isToKafka = toKind.Result == ClusterKind.ApacheKafka;
@@ -268,12 +269,20 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         }
     }
 
+    /// <summary>Operators accept the duplicates of an automatic failover to Apache Kafka for each topic.</summary>
+    private string? WhyDuplicates(ClusterKind target) => machine.Image.TopicsOf(tenant)
+        .Where(topic => target == ClusterKind.ApacheKafka && topic.Failover == FailoverMode.Auto && topic.IsIn(Region))
+        .Where(static topic => !topic.Mirrors.Add(topic.Home).Any(topic.IsOnKafka))
+        .Select(static topic => $"topic {topic.Name} would fail over to Apache Kafka by itself, which may store batches twice. Set "
+            + "--failover manual with `fed topic alter`, and after the move --failover auto --accept-duplicates")
+        .FirstOrDefault();
+
     private void Explain(ClusterKind source, ClusterKind target, int ids)
     {
         var abilities = ClusterAbilities.Of(target);
         _notes.AddRange(abilities.WhyNot(Guarantee.EqualBytes) is { } rebuilt ? [rebuilt] : []);
         Note(target == ClusterKind.ApacheKafka,
-            "Apache Kafka gives new copies new ids, and consumers no longer notice by leader epochs that a log was truncated");
+            "on Apache Kafka, consumers no longer notice by leader epochs that a log was truncated");
         Note(target == ClusterKind.ApacheKafka,
             $"consumers with group.protocol=consumer, and share groups, stop unless {to} has their protocol enabled. This is not checked");
         Note(source == ClusterKind.ApacheKafka, $"Apache Kafka cannot refuse clients that bypass the gateways. If they write to {From} after the switch, `fed status` reports it");

@@ -175,7 +175,7 @@ internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 
             // A hosted cluster may not describe its producers, and a tenant must be able to leave it.
             var mayFail = run.Move.SourceKind == ClusterKind.ApacheKafka;
-            yield return All.One(ApacheKafka.SequenceRules.Store(run.Machine, ids, run.From)) with { MayFail = mayFail };
+            yield return All.One(ApacheKafka.SequenceRules.Store(run.Machine, ids, GiveUp, run.From, mayFail));
         }
 
         yield return run.GoTo(Switching, ReadPause, NotesOf(_last, Ids));

@@ -27,7 +27,7 @@ internal sealed class CreatePartitionsApi : GatewayApi<CreatePartitionsRequest, 
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, CreatePartitionsRequest request)
     {
-        var refused = await TakeOverQuotaAsync(r, request).ConfigureAwait(false);
+        var refused = await TakeRefusedAsync(r, request).ConfigureAwait(false);
         if (refused.Count > 0 && request.Topics.Count == 0)
         {
             return r.Write(new CreatePartitionsResponse { Results = refused });
@@ -58,23 +58,21 @@ internal sealed class CreatePartitionsApi : GatewayApi<CreatePartitionsRequest, 
         return r.Write(response);
     }
 
-    private static async ValueTask<List<Extended>> TakeOverQuotaAsync(GatewayRequest r, CreatePartitionsRequest request)
+    private static async ValueTask<List<Extended>> TakeRefusedAsync(GatewayRequest r, CreatePartitionsRequest request)
     {
-        var refused = new List<Extended>();
-        if (await PartitionBudget.ReadAsync(r, Controller(r)).ConfigureAwait(false) is { } budget)
+        var (refused, image) = (new List<Extended>(), r.Connection.Image ?? FederationImage.Empty);
+        var budget = await PartitionBudget.ReadAsync(r, Controller(r)).ConfigureAwait(false);
+        request.Topics.RemoveAll(topic =>
         {
-            request.Topics.RemoveAll(topic =>
+            var why = PartitionRules.WhyKeysRepeat(image, r.Connection.TenantName, topic.Name, r.Connection.Clock.WallMs)
+                ?? budget?.Extend(r.Tenant.Names.TopicToCluster(topic.Name), topic.Count);
+            if (why is not null)
             {
-                if (budget.Extend(r.Tenant.Names.TopicToCluster(topic.Name), topic.Count) is not { } why)
-                {
-                    return false;
-                }
-
                 refused.Add(new() { Name = topic.Name, ErrorCode = (short)ErrorCode.PolicyViolation, ErrorMessage = why });
-                return true;
-            });
-        }
+            }
 
+            return why is not null;
+        });
         return refused;
     }
 

@@ -42,6 +42,7 @@ internal sealed class BridgePart : IRegionPart
             HasHostAcls = tenant => context.Ledger.Image.Tenants.Find(tenant)?.Acls.NamesHosts != false,
             FindsKeys = () => context.Ledger.HasSafeDefaults,
             IsHomeOnKafka = IsHomeOnKafka,
+            NoteKey = (tenant, topic) => gateway.LastUses.Note(new(tenant, Core.Tenancy.Accounts.UseKind.Key, topic)),
             IsActiveActive = (tenant, topic) =>
                 context.Ledger.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, topic)) is { Regions.Length: > 1 },
             Examine = context.Federation.Control.Doctor.ExamineAsync,

@@ -30,6 +30,9 @@ public sealed record CreateTopicBody
     /// <summary>manual or auto: who decides that the home is lost, an operator or the control nodes. Absent: manual.</summary>
     public string? Failover { get; init; }
 
+    /// <summary>Accept that an automatic failover to Apache Kafka may store a producer's last batches again.</summary>
+    public bool? AcceptDuplicates { get; init; }
+
     /// <summary>Take over a topic that the home's cluster has already, with its records; its own number of partitions counts. 404 if there is none.</summary>
     public bool Adopt { get; init; }
 
@@ -52,6 +55,9 @@ public sealed record AlterTopicBody
 
     /// <summary>manual or auto: who decides that the home is lost, an operator or the control nodes.</summary>
     public string? Failover { get; init; }
+
+    /// <summary>Accept that Apache Kafka may store records twice: after an automatic failover, or when the topic grows.</summary>
+    public bool? AcceptDuplicates { get; init; }
 
     /// <summary>Regions that get a mirror of the topic. Other mirrors stay.</summary>
     public string[]? Mirrors { get; init; }

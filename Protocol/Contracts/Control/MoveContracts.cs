@@ -30,6 +30,9 @@ public sealed record MoveBody
     /// <summary>Accept that acknowledged records may be lost if only the old home has them.</summary>
     public bool AcceptLoss { get; init; }
 
+    /// <summary>Accept that a new home on Apache Kafka may store a producer's last batches again. Absent: it is refused.</summary>
+    public bool? AcceptDuplicates { get; init; }
+
     /// <summary>
     /// Move homes even if the new home's mirror lacks many records, or receives none at present. Producers wait until it has them all. Absent: such moves are refused.
     /// </summary>

@@ -214,15 +214,23 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
             .ConfigureAwait(false);
         await StepAsync(
         [
-            .. tenant.Topics.Select(topic => ($"topic {topic.Name} of {topic.Tenant}", CreateAsync(topic, cancel))),
+            .. tenant.Topics.Select(topic => ($"topic {topic.Name} of {topic.Tenant}",
+                UnlessDuplicatesAsync(topic.Name, topic.Failover, [topic.Home, .. topic.Mirrors], () => CreateAsync(topic, cancel)))),
             .. commands.OfType<FederationCommand.JoinRegions>().Select(join => ($"topic {join.Name} of {join.Tenant}", control.ActiveActive.CreateAsync(join, cancel))),
             .. commands.OfType<FederationCommand.AddMirror>().Select(add =>
-                ($"mirror of topic {add.Name} of {add.Tenant} in {add.Region}", control.Mirrors.AddAsync(add.Tenant, add.Name, [add.Region], cancel))),
+                ($"mirror of topic {add.Name} of {add.Tenant} in {add.Region}", UnlessDuplicatesAsync(
+                    add.Name, mode: null, [add.Region], () => control.Mirrors.AddAsync(add.Tenant, add.Name, [add.Region], cancel)))),
         ]).ConfigureAwait(false);
         await StepAsync(tenant.Settings.Select(settings =>
             ($"settings of topic {settings.Topic} of {tenant.Name}", control.Settings.AlterAsync(tenant.Name, settings.Topic, settings.Changes, cancel)))).ConfigureAwait(false);
         await StepAsync(commands.OfType<FederationCommand.SetFailover>().Select(set =>
-            ($"failover of topic {set.Name} of {set.Tenant}", control.Failover.SetAsync(set.Tenant, set.Name, set.Mode, cancel)))).ConfigureAwait(false);
+            ($"failover of topic {set.Name} of {set.Tenant}", UnlessDuplicatesAsync(
+                set.Name, set.Mode, [], () => control.Failover.SetAsync(set.Tenant, set.Name, set.Mode, cancel))))).ConfigureAwait(false);
+
+        async Task<ControlOutcome> UnlessDuplicatesAsync(string name, FailoverMode? mode, string[] added, Func<Task<ControlOutcome>> run) =>
+            await control.Failover.WhyDuplicatesAsync(tenant.Name, name, mode, added, cancel).ConfigureAwait(false) is { } why
+                ? new(FederationError.Invalid, why, null, true)
+                : await run().ConfigureAwait(false);
 
         // The topics of one step are changed in parallel, because a region that does not answer delays each of them.
         async Task StepAsync(IEnumerable<(string What, Task<ControlOutcome> Changing)> changes) =>

@@ -14,8 +14,11 @@ public enum UseKind
 
     /// <summary>A consumer group committed offsets.</summary>
     Commit,
+
+    /// <summary>A topic on Apache Kafka got a write with an idempotency key, whose partitions depend on their number.</summary>
+    Key,
 }
 
 /// <summary>A use of a tenant.</summary>
-/// <param name="Name">The principal as ACLs name it, or the consumer group.</param>
+/// <param name="Name">The principal as ACLs name it, the consumer group, or the topic.</param>
 public sealed record TenantUse(string Tenant, UseKind Kind, string Name);

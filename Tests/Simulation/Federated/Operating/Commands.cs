@@ -145,12 +145,13 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveReader =>
             $"tenant move {ReadingTenant.Name} --to-cluster {applications.Reading!.FreeClusters.First().Name} --replace --no-wait",
         Command.DrainRegion => $"region drain {world.HomeOf(_orders)} --no-clients {Sometimes("--accept-wait")}",
-        Command.Failover => $"failover --region {_random.Pick(TroubledHomes())} --accept-loss "
+        Command.Failover => $"failover --region {_random.Pick(TroubledHomes())} --accept-loss --accept-duplicates "
             + (applications.Followers is not null && Sometimes("--clients") is [_, ..] clients ? clients : "--no-clients"),
         Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
-        Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
+        Command.AddMirror =>
+            $"topic alter orders --accept-duplicates --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
         Command.ChangeFailover =>
-            $"topic alter orders --failover {(world.Find(_orders)!.Failover == FailoverMode.Auto ? "manual" : "auto")}",
+            $"topic alter orders --accept-duplicates --failover {(world.Find(_orders)!.Failover == FailoverMode.Auto ? "manual" : "auto")}",
         _ => $"topic alter orders --partitions {world.Find(_orders)!.Partitions + 1}",
     };
 

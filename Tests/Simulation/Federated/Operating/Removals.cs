@@ -31,7 +31,7 @@ internal sealed class Removals(World world, Fed fed)
         var others = world.Plan.Regions.Except([asked]).ToList();
         var region = round.RemovedRegion = random.Pick(others.Intersect(round.Troubled).DefaultIfEmpty(random.Pick(others)));
         var isLost = round.Troubled.Contains(region);
-        var leave = isLost ? $"failover --region {region} --accept-loss" : $"region drain {region} --accept-wait";
+        var leave = isLost ? $"failover --region {region} --accept-loss --accept-duplicates" : $"region drain {region} --accept-wait";
         await fed.RunAsync($"{leave} --no-clients", asked);
         return await fed.RunAsync($"region remove {region} --yes {(isLost ? "--accept-loss" : "")}", asked);
     }
@@ -182,7 +182,7 @@ internal sealed class Removals(World world, Fed fed)
         }
 
         await client.CallAsync(request, 7, static (CreateTopicsResponse answer) => answer.Topics[0].ErrorCode);
-        await fed.UntilDoneAsync($"topic create {Topic} {SetUp.PlacementOf(world.Plan, home)} --adopt");
+        await fed.UntilDoneAsync($"topic create {Topic} {SetUp.PlacementOf(world.Plan, home)} --adopt --accept-duplicates");
         return true;
     }
 
@@ -214,7 +214,8 @@ internal sealed class Removals(World world, Fed fed)
 
         // Apache Kafka cannot store this setting, so it was lost with the ledger, like the failover mode.
         var rpo = Topic.HasRpoZero && world.ClusterIn(home).IsKafka && world.Find(Topic) is null ? " --config rpo.max=0" : "";
-        return await fed.RunAsync($"topic create {Topic} {SetUp.PlacementOf(world.Plan, home)}{rpo} --adopt", world.Plan.Home)
+        var options = $"{SetUp.PlacementOf(world.Plan, home)}{rpo} --adopt --accept-duplicates";
+        return await fed.RunAsync($"topic create {Topic} {options}", world.Plan.Home)
             is 0 or Fed.NotYetEverywhere;
     }
 }

@@ -13,7 +13,7 @@ internal sealed class SetUp(World world, Fed fed)
     /// <summary>The arguments that create a topic with its mirrors.</summary>
     public static string CreationOf(TopicPlan topic, Plan plan, string home) =>
         $"topic create {topic} --partitions {TopicPlan.Partitions} {PlacementOf(plan, home, topic.IsInBundle, topic.MaxMirrors)} "
-        + string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
+        + "--accept-duplicates " + string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
 
     /// <summary>The options for a home, and mirrors in the other regions.</summary>
     public static string PlacementOf(Plan plan, string home, bool isInBundle = false, int maxMirrors = int.MaxValue) =>
@@ -76,7 +76,7 @@ internal sealed class SetUp(World world, Fed fed)
         await World.EventuallyAsync("N6", () => Task.FromResult(
             world.Find(topic) is { HomeId: not null } found && found.Mirrors.Length == _plan.Regions.Count - 1 ? null : "no mirrors"));
         var (mode, rpo) = (_plan.Has(Feature.AutoFailover) ? "auto" : "manual", topic.HasRpoZero ? " --config rpo.max=0" : "");
-        await fed.UntilDoneAsync($"topic alter {topic} --failover {mode}{rpo}");
+        await fed.UntilDoneAsync($"topic alter {topic} --accept-duplicates --failover {mode}{rpo}");
     }
 
     private static IEnumerable<string> SettingsOf(TopicPlan topic) =>

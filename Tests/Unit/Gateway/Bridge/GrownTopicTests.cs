@@ -36,7 +36,7 @@ public sealed class GrownTopicTests(BridgeWorld world)
     public async Task A_key_is_refused_if_the_topic_has_more_partitions_than_it_can_name()
     {
         var refusal = await Assert.ThrowsAsync<ProblemException>(() => FirstAttempt.PartitionsAsync(
-            null!, "wide", KeyedProducer.MaxPartitions + 1, new("app", "key", [0, 0, 0, 0]), CancellationToken.None));
+            null!, "wide", KeyedProducer.MaxPartitions + 1, new("app", "key", [0, 0, 0, 0]), static () => { }, CancellationToken.None));
         Assert.Equal(ProblemKind.Refused, refusal.Problem.Kind);
     }
 
@@ -44,11 +44,15 @@ public sealed class GrownTopicTests(BridgeWorld world)
     public async Task A_key_is_refused_if_Apache_Kafka_would_forget_it_because_of_an_old_timestamp()
     {
         var topic = await world.TopicAsync(1);
-        await using var own = await OwnBridge.StartAsync(
-            world.Port(19092), static options => options with { IsHomeOnKafka = static (_, _) => true });
+        string? noted = null;
+        await using var own = await OwnBridge.StartAsync(world.Port(19092), options => options with
+        {
+            IsHomeOnKafka = static (_, _) => true, FindsKeys = static () => true, NoteKey = (_, name) => noted = name,
+        });
         Assert.Equal("400 40002 refused", (await PostAsync(hoursAgo: 24, ("Idempotency-Key", "old"))).Error);
         Assert.Equal(0, (int)(await PostAsync(hoursAgo: 22, ("Idempotency-Key", "recent"))).Ok()["offsets"]![0]!["offset"]!);
         (await PostAsync(hoursAgo: 24)).Ok();
+        Assert.Equal(topic, noted);
 
         Task<Reply> PostAsync(int hoursAgo, params (string, string)[] headers)
         {

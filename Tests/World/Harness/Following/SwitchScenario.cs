@@ -36,7 +36,7 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
 
                 // The schema log of the tenant demo may have its home in eu, and no mirror on Apache Kafka.
                 string[] only = restarted is null ? [] : ["--tenant", _tenant.Name];
-                string[] failover = ["failover", "--no-clients", "--region", "eu", "--to", "us", "--accept-loss", .. only];
+                string[] failover = [.. "failover --no-clients --region eu --to us --accept-loss --accept-duplicates".Split(' '), .. only];
                 output.WriteLine(await federation.FedAsync("us", failover));
             },
             await CommitsAsync(applications));

@@ -37,6 +37,11 @@ internal static class Samples
     {
         var arguments = type.GetGenericArguments();
         var kind = type.GetGenericTypeDefinition();
+        if (type == typeof(ImmutableSortedDictionary<Guid, Guid>))
+        {
+            return ImmutableSortedDictionary<Guid, Guid>.Empty.Add(Guid.AllBitsSet, (Guid)Of(typeof(Guid)));
+        }
+
         if (kind == typeof(ImmutableSortedDictionary<,>) || kind == typeof(IReadOnlyDictionary<,>))
         {
             var filled = typeof(Samples).GetMethod(nameof(DictionaryOf), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(arguments[1]);

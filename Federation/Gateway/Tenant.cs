@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
-using Federation.Core.Clients;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
+using Federation.Core.Terms;
 using Federation.Gateway.Applications;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Grants;
@@ -26,8 +25,7 @@ internal sealed class Tenant(
     private readonly ShownIds _shownIds = new(view.Names.Tenant, view.Region);
     private ImmutableDictionary<RegionId, Tenant> _elsewhere = ImmutableDictionary<RegionId, Tenant>.Empty;
     private volatile Gateways? _gateways;
-    private volatile FailoverEpochs? _failoverEpochs;
-    private volatile TenantReplacements? _replacements;
+    private volatile TenantEpochs? _epochs;
 
     public TenantView View => view;
 
@@ -130,15 +128,14 @@ internal sealed class Tenant(
         Attachments.Granted is { IsEmpty: false } granted && granted.ByAliasId(topicIds.Decrypt(id)) is { } shared
             ? shared.Alias : topicIds.NameOf(id);
 
-    /// <summary>They are computed once for each image of the ledger.</summary>
-    public FailoverEpochs FailoverEpochsIn(FederationImage image) => _failoverEpochs is { } known && ReferenceEquals(known.Image, image)
-        ? known
-        : _failoverEpochs = new(image, Names.Tenant.Name, view.Region);
-
-    /// <summary>They are computed once for each image of the ledger.</summary>
-    public TenantReplacements ReplacementsIn(FederationImage image) => _replacements is { } known && ReferenceEquals(known.Image, image)
-        ? known
-        : _replacements = new(image, Names.Tenant, view.Region);
+    /// <summary>The leader epochs of the tenant's topics according to the present ledger.</summary>
+    public TenantEpochs Epochs()
+    {
+        var (image, isUpgraded) =
+            services.Options.Directory is { } ledger ? (ledger.Image, ledger.HasSafeDefaults) : (FederationImage.Empty, true);
+        return _epochs is { } known && known.HoldsFor(image, isUpgraded) ? known
+            : _epochs = new(image, Names.Tenant.Name, view.Region, isUpgraded);
+    }
 
     /// <summary>The ids of the tenant's topics in another region. They are computed once for each image of the ledger.</summary>
     public HomeTopicIds TopicIdsIn(FederationImage image, RegionId home) =>

@@ -11,6 +11,9 @@ public sealed record LedgerCopy(Guid Quorum, int NodeId, long Entries, long Unco
     /// <summary>Whether the disk has lost entries that this replica has acknowledged.</summary>
     public bool LacksEntries { get; init; }
 
+    /// <summary>The feature level of its log.</summary>
+    public int Level { get; init; }
+
     /// <summary>Reads everything into a ledger. Returns null if the folder has no replica. Throws <see cref="InvalidDataException"/> if it is damaged.</summary>
     public static LedgerCopy? Read<TCommand, TRecord, TReply, TImage>(
         string folder, IImageLedger<TCommand, TRecord, TReply, TImage> ledger, ILedgerCodec<TRecord, TImage> codec)
@@ -38,6 +41,7 @@ public sealed record LedgerCopy(Guid Quorum, int NodeId, long Entries, long Unco
         return new LedgerCopy(identity.Quorum, identity.Key.Id, stored.End, Math.Max(0, stored.End - Math.Max(applied, stored.Start.Offset)))
         {
             LacksEntries = stored.End < acknowledged,
+            Level = stored.NewestConfig.Level,
         };
     }
 }

@@ -166,7 +166,11 @@ public abstract record GroupInput
 
     /// <summary>Records at the end of a topic's partitions are removed. Answer: <see cref="GroupReply.Plain"/>, once the lower offsets are committed.</summary>
     /// <param name="Ends">The new end offsets by partition. Partitions that keep their records are missing.</param>
-    public sealed record LowerOffsets(long Request, TopicKey Topic, IReadOnlyDictionary<int, long> Ends) : GroupInput;
+    public sealed record LowerOffsets(long Request, TopicKey Topic, IReadOnlyDictionary<int, long> Ends) : GroupInput
+    {
+        /// <summary>The consumers of the topic have to join again. So they give up their positions, and cannot commit them.</summary>
+        public bool RemovesMembers { get; init; }
+    }
 
     /// <summary>Everything up to this <see cref="GroupEffect.Append.Sequence"/> is committed. Not answered.</summary>
     public sealed record Committed(long Sequence) : GroupInput;

@@ -130,6 +130,10 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
             case GroupInput.Committed i:
                 _table.Commit(i.Sequence);
                 break;
+            case GroupInput.LowerOffsets { RemovesMembers: true } i:
+                RemoveMembers(group => group.Type != GroupType.Share && group.IsSubscribedTo(i.Topic.Name));
+                _offsets.TryHandle(i);
+                break;
             case GroupInput.Tick:
                 break;
             default:
@@ -146,7 +150,12 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
     {
         static bool IsAway(Group group, GroupCluster cluster) => cluster.CommitLogs.WithPrefixOf(group.GroupId)?.HasAnotherHome == true;
 
-        foreach (var group in _table.Groups.Values.Where(one => !one.IsEmpty && IsAway(one, _table.Cluster) && !IsAway(one, _known)))
+        RemoveMembers(group => IsAway(group, _table.Cluster) && !IsAway(group, _known));
+    }
+
+    private void RemoveMembers(Func<Group, bool> isConcerned)
+    {
+        foreach (var group in _table.Groups.Values.Where(one => !one.IsEmpty && isConcerned(one)))
         {
             if (group is ModernGroup modern)
             {

@@ -139,7 +139,7 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
 
         var ends = request.HighestCommits.Index().Where(static end => end.Item >= 0).ToDictionary();
         request.Cuts.ForEach(cut => ends[cut.Index] = cut.Offset);
-        return await groups.LowerOffsetsAsync(new(topic.Name, topic.Id), ends).ConfigureAwait(false);
+        return await groups.LowerOffsetsAsync(new(topic.Name, topic.Id), ends, request.HighestCommits.Count > 0).ConfigureAwait(false);
     }
 
     private static AlterHomeResponse Refused(ErrorCode error, string? message) => new() { ErrorCode = (short)error, ErrorMessage = message };

@@ -134,12 +134,13 @@ public sealed class GroupCoordinator : IDisposable
     /// some may still be too high: call this again.
     /// </summary>
     /// <param name="ends">The new end offsets by partition.</param>
-    internal async ValueTask<ErrorCode> LowerOffsetsAsync(TopicKey topic, IReadOnlyDictionary<int, long> ends)
+    internal async ValueTask<ErrorCode> LowerOffsetsAsync(TopicKey topic, IReadOnlyDictionary<int, long> ends, bool removesMembers)
     {
         foreach (var shard in await _runtime.FindAllAsync().ConfigureAwait(false))
         {
             var request = NextRequest();
-            var reply = await shard.SubmitAsync(new GroupInput.LowerOffsets(request, topic, ends), request).ConfigureAwait(false);
+            var lower = new GroupInput.LowerOffsets(request, topic, ends) { RemovesMembers = removesMembers };
+            var reply = await shard.SubmitAsync(lower, request).ConfigureAwait(false);
 
             // The broker that leads the shard's partition now gets the same request.
             if (reply.Error is not (ErrorCode.None or ErrorCode.NotCoordinator))

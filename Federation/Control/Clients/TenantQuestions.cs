@@ -33,9 +33,6 @@ internal static class TenantQuestions
                     static topic => topic.Partitions.Select(static p => p.LeaderEpoch).DefaultIfEmpty().Min()))
             {
                 Attached = shared is null ? null : await ReadAttachedAsync(calls, shared, end).ConfigureAwait(false),
-                PartitionEpochs = own.Concat(shared?.Topics ?? []).ToDictionary(
-                    static topic => topic.Name!,
-                    static topic => topic.Partitions.OrderBy(static p => p.PartitionIndex).Select(static p => p.LeaderEpoch).ToArray()),
             };
         },
         cancel);

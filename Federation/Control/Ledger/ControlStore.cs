@@ -35,7 +35,7 @@ public sealed class ControlStore : IControlLedger, IDisposable
     public FederationImage Image => _host.Image;
 
     /// <inheritdoc/>
-    public bool HasSafeDefaults => _host.Status.Level >= ControlCodec.SafeDefaults;
+    public bool HasSafeDefaults => field = field || _host.Status.Level >= ControlCodec.SafeDefaults;
 
     public event Action? Changed;
 

@@ -19,15 +19,18 @@ internal static class StoredCopy
     private static ReadOnlySpan<byte> NameEnd => "\"}"u8;
 
     /// <summary>The state; null if the folder has none. Throws <see cref="InvalidDataException"/> if it is damaged.</summary>
-    public static FederationImage? Read(string folder)
+    public static FederationImage? Read(string folder) => ReadWithLevel(folder).Image;
+
+    /// <summary>The same with its feature level; 0 if the folder does not have that.</summary>
+    public static (FederationImage? Image, int Level) ReadWithLevel(string folder)
     {
         var path = Path.Combine(folder, ControlLog.Name);
         if (!File.Exists(path))
         {
-            return null;
+            return (null, 0);
         }
 
-        var ledger = new FederationLedger();
+        var (ledger, level) = (new FederationLedger(), 0);
         ControlLog.Read(path, entry =>
         {
             if (!entry.Span.StartsWith(NameStart))
@@ -37,12 +40,14 @@ internal static class StoredCopy
             }
 
             var replica = Path.Combine(folder, Encoding.UTF8.GetString(entry.Span[NameStart.Length..^NameEnd.Length]));
-            if (LedgerCopy.Read(replica, ledger, new ControlCodec()) is null)
+            if (LedgerCopy.Read(replica, ledger, new ControlCodec()) is not { } copy)
             {
                 throw new InvalidDataException($"{replica} has lost its copy of the control ledger: replace {folder} with that of another process of the federation");
             }
+
+            level = copy.Level;
         });
-        return ledger.Image;
+        return (ledger.Image, level);
     }
 
     /// <summary>Stores a state in the file itself.</summary>

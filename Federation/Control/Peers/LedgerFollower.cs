@@ -50,6 +50,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     private volatile Host? _replica;
     private volatile string? _trouble;
     private volatile bool _isSilent;
+    private volatile bool _isUpgraded;
     private Task _following = Task.CompletedTask;
 
     private LedgerFollower(
@@ -60,7 +61,8 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         _self = (region, node);
         _clock = clock;
         _logger = logger;
-        _image = StoredCopy.Read(folder) ?? FederationImage.Empty;
+        var (stored, level) = StoredCopy.ReadWithLevel(folder);
+        (_image, _isUpgraded) = (stored ?? FederationImage.Empty, level >= ControlCodec.SafeDefaults);
         Secret = FederationSecret.Read(folder);
     }
 
@@ -80,8 +82,8 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     /// <summary>The address of the control node while it does not answer, so that the ledger cannot be changed; null while it answers.</summary>
     public string? SilentNode => _trouble is not null && _isSilent ? _channel.Address.Authority : null;
 
-    /// <inheritdoc/>
-    public bool HasSafeDefaults => _replica?.Status.Level >= ControlCodec.SafeDefaults;
+    /// <summary>It stays true while the control node is unreachable, because the ids and epochs that clients see depend on it.</summary>
+    public bool HasSafeDefaults => _isUpgraded || (_replica?.Status.Level >= ControlCodec.SafeDefaults && (_isUpgraded = true));
 
     bool IControlLedger.HasCaughtUp => _isCurrent.Task.IsCompleted;
 
@@ -252,6 +254,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         }
         finally
         {
+            _isUpgraded = HasSafeDefaults;
             _replica = null;
         }
     }

@@ -68,7 +68,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     };
 
     /// <inheritdoc/>
-    public bool HasSafeDefaults => Status?.Level >= ControlCodec.SafeDefaults;
+    public bool HasSafeDefaults => field = field || Status?.Level >= ControlCodec.SafeDefaults;
 
     bool IControlLedger.HasCaughtUp => _host?.Ready.IsCompletedSuccessfully == true;
 

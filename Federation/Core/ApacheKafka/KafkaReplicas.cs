@@ -227,7 +227,7 @@ public sealed class KafkaReplicas
         var fills = isPresent || starts.Max() > Limits.MaxKafkaMarkersAtStart;
 
         // After a discarded fork, gateways also hide the topic until its groups have their offsets again.
-        var cut = topic.ReplacementIn(region) is { } replaced && _machine.WallMs < replaced.UntilMs ? replaced.Cut : null;
+        var cut = topic.Discarded?.FirstOrDefault(one => one.Region == region);
         if (!isPresent)
         {
             yield return All.One(Create(topic, kafka));
@@ -257,7 +257,7 @@ public sealed class KafkaReplicas
 
         if (cut is not null)
         {
-            yield return All.One(SavedOffsets.RestoreFromHome(topic, cut));
+            yield return All.One(SavedOffsets.RestoreFromHome(topic, cut).Concat(SavedOffsets.RemoveReaders(_machine.Image, name)));
         }
 
         if (fills || cut is not null)

@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
+using Federation.Core.Terms;
 using Kernel.Ids;
 using Kernel.Machines;
 using static Federation.Core.Homes.MoveRules;
@@ -47,7 +48,30 @@ internal static class KafkaRules
     {
         var region = new RegionId(noted.Region);
         var after = topic.WithKafkaReplica(region, noted.KafkaId is { } id ? new(region, id, noted.IsFilling) : null);
+        after = noted is { KafkaId: not null, IsFilling: false } ? after.WithDiscarded(region, cut: null) : after;
         return after with { IsRebuilt = topic.IsRebuilt || (topic.Home == region && after.IdIn(region) != topic.HomeId) };
+    }
+
+    /// <summary>Notes that a region's replica was deleted with its fork, and so with the offsets of its groups.</summary>
+    internal static FederatedTopic BeforeRejoin(FederatedTopic topic, FederationRecord.ReplicaRejoined back)
+    {
+        var region = new RegionId(back.Region);
+        var fork = topic.Forks.LastOrDefault(one => one.Region == region && one.InTopic is not null);
+        if (!back.IsEmpty || topic.IsSchemaLog || topic.IsCommitLog || fork is null || fork.FencingEpoch <= topic.FollowedBy(region)
+            || topic.CutOf(region) is not { } cut || cut.FencingEpoch != back.FencingEpoch)
+        {
+            return topic;
+        }
+
+        // A fork begins before its cut if a client has written to the mirror.
+        var starts = TermRules.CutOf(topic, fork).Offsets.Select((start, i) => Math.Min(start, cut.At(i)));
+        return topic.WithDiscarded(region, cut with { Offsets = [.. starts] });
+    }
+
+    private static FederatedTopic WithDiscarded(this FederatedTopic topic, RegionId region, ReplicaCut? cut)
+    {
+        var cuts = (topic.Discarded ?? []).Where(other => other.Region != region).Append(cut).OfType<ReplicaCut>().ToList();
+        return topic with { Discarded = cuts.Count == 0 ? null : cuts };
     }
 
     /// <summary>Why a region on Kafka cannot become the home; null if it can, or if it is not on Kafka.</summary>

@@ -14,11 +14,6 @@ public sealed record TenantFacts(IReadOnlyDictionary<string, bool> Groups, IRead
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal IReadOnlyDictionary<string, AttachedLog>? Attached { get; init; }
 
-    /// <summary>The leader epoch of each partition, by number, of its own and its shared topics.</summary>
-    [JsonInclude]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    internal IReadOnlyDictionary<string, int[]>? PartitionEpochs { get; init; }
-
     /// <summary><see cref="Epochs"/>, with those of the shared topics.</summary>
     internal Dictionary<string, int> AllEpochs() =>
         new(Epochs.Concat(Attached?.Select(static log => KeyValuePair.Create(log.Key, log.Value.Epoch)) ?? []));

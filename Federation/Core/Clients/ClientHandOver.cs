@@ -30,13 +30,12 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     private readonly SortedSet<string> _groups = new(StringComparer.Ordinal);
     private RegionClients _clients = null!;
     private IReadOnlyDictionary<string, int>? _epochs;
-    private List<SwitchEpochs>? _topicEpochs;
 
     /// <summary>The groups whose members had not left in time.</summary>
     public List<string> Removed { get; } = [];
 
     /// <summary>Read it just before the routes change, because homes may move until then.</summary>
-    public RegionShift Shift => ClientEpochs.Needed(machine.Image, tenant, (from.Name, to.Name), _epochs) with { Topics = _topicEpochs };
+    public RegionShift Shift => Terms.EpochShifts.Needed(machine.Image, tenant, (from.Name, to.Name), _epochs);
 
     private List<FederatedTopic> Topics =>
     [
@@ -47,24 +46,15 @@ internal sealed class ClientHandOver(RegionMachine machine, string tenant, Clien
     /// <summary>Fails with the reason if the clients have to stay.</summary>
     public IEnumerable<RegionCall> Run()
     {
-        var readEpochs = Ask(() => new ReadTenantFacts(to, tenant), KeepEpochs);
+        var readEpochs = Ask(() => new ReadTenantFacts(to, tenant), facts => _epochs = facts.AllEpochs());
         if (routing.Change!.Skipped.Contains(from.Name))
         {
             yield return readEpochs;
             yield break;
         }
 
-        // The new region's epochs have to cover what consumers have read, so they wait for the records, but not for the groups.
         yield return All.One(AwaitGateways().Concat(AwaitPrincipals()));
-        yield return new All([AwaitMembers().Concat(AwaitOffsets()), [new All([AwaitRecords(), AwaitSharedRecords()]), readEpochs]]);
-    }
-
-    private void KeepEpochs(TenantFacts facts)
-    {
-        var read = Planned(isGroup: false).ToHashSet();
-        var topics = machine.Image.OwnAndSharedTopics(tenant)
-            .OrderByDescending(topic => read.Contains(machine.Image.NameFor(tenant, topic.ClusterName)));
-        (_epochs, _topicEpochs) = (facts.AllEpochs(), SwitchEpochs.Of(topics, to, facts));
+        yield return new All([AwaitMembers().Concat(AwaitOffsets()), AwaitRecords(), AwaitSharedRecords(), [readEpochs]]);
     }
 
     private IEnumerable<RegionCall> AwaitGateways()

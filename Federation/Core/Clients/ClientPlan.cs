@@ -175,8 +175,7 @@ internal sealed class ClientPlan(RegionMachine machine, string tenant, ClientWis
         {
             if (next.RegionOf(client.Principal, region) is var to && to != region)
             {
-                var truncations = FollowCheck.DueTruncations(machine.Image, client, new(region), new(to));
-                Moving.Add(new(client, region, to, [.. ObstaclesOf(client, to), .. truncations]));
+                Moving.Add(new(client, region, to, [.. ObstaclesOf(client, to)]));
             }
             else if (wish is ClientWish.Standby && next.SpareOf(client.Principal, region) is { } spare)
             {

@@ -12,9 +12,6 @@ public sealed record ClientChange(ClientRoutes Next, long CommitWaitMs, Immutabl
     /// <summary>What the leaving clients read when the change began. Gateways that restart meanwhile do not know it.</summary>
     public IReadOnlyList<ClientUse>? Uses { get; init; }
 
-    /// <summary>When it began, an old region had yet to truncate a topic. The leaving clients may not notice when it does.</summary>
-    public bool HidesTruncation { get; init; }
-
     /// <summary>The clients are still served as usual, and gateways only prepare the heartbeats. See <see cref="HeartbeatPace"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsAnnounced { get; init; }
@@ -24,19 +21,11 @@ public sealed record ClientChange(ClientRoutes Next, long CommitWaitMs, Immutabl
 public sealed record ClientUse(string From, string To, string Name, bool IsGroup);
 
 /// <summary>A number that a region's gateways add to leader epochs.</summary>
-public sealed record RegionShift(string Region, long Shift)
-{
-    /// <summary>The region's own epochs at the last switch that has read them; null for none.</summary>
-    [JsonInclude]
-    internal IReadOnlyList<SwitchEpochs>? Topics { get; init; }
-
-    internal static RegionShift Merge(RegionShift earlier, RegionShift later) =>
-        later with { Shift = Math.Max(earlier.Shift, later.Shift), Topics = later.Topics ?? earlier.Topics };
-}
+public sealed record RegionShift(string Region, long Shift);
 
 /// <summary>What the control ledger has about the regions of a tenant's clients. Immutable.</summary>
 /// <param name="Number">Rises when a change begins, and when a failover changes the routes.</param>
-/// <param name="Shifts">They only rise, and stay when the rules end. See <see cref="ClientEpochs"/>.</param>
+/// <param name="Shifts">They only rise, and stay when the rules end. See <see cref="Terms.EpochShifts"/>.</param>
 public sealed record ClientRouting(long Number, ClientRoutes Routes, ImmutableArray<RegionShift> Shifts)
 {
     /// <summary>That of a tenant whose clients have never had a rule.</summary>
@@ -57,7 +46,7 @@ public sealed record ClientRouting(long Number, ClientRoutes Routes, ImmutableAr
     /// <summary>That was so recently that clients may still be arriving.</summary>
     public bool IsRecent { get; init; }
 
-    /// <summary>They come from a lost region, or one that has yet to truncate. So they may have read records that others lack.</summary>
+    /// <summary>They come from a lost region, and notice that only through their timeouts.</summary>
     public bool IsAfterLoss { get; init; }
 
     internal static ClientRouting Of(FederationImage image, string tenant) => image.Tenants.Find(tenant)?.Clients ?? None;
@@ -66,7 +55,7 @@ public sealed record ClientRouting(long Number, ClientRoutes Routes, ImmutableAr
 
     internal ClientRouting Raise(IEnumerable<RegionShift> shifts) => this with
     {
-        Shifts = [.. Shifts.Concat(shifts).GroupBy(static one => one.Region, static (_, same) => same.Aggregate(RegionShift.Merge))],
+        Shifts = [.. Shifts.Concat(shifts).GroupBy(static one => one.Region, static (_, same) => same.MaxBy(static one => one.Shift)!)],
     };
 
     /// <summary>Whether a region serves a principal now, but not after the change that runs.</summary>

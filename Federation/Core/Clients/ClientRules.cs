@@ -1,5 +1,4 @@
 using Federation.Core.Grants;
-using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -53,13 +52,13 @@ internal static class ClientRules
             FederationCommand.ChangeClients begin => routing with
             {
                 Number = routing.Number + 1,
-                Change = begin.Change with { HidesTruncation = HidesTruncation(image, command.Tenant, begin.Change) },
+                Change = begin.Change,
                 Failure = null,
                 Removed = null,
             },
             FederationCommand.BeginHandOver => routing with { Change = routing.Change! with { IsAnnounced = false } },
             FederationCommand.EndClientChange { Failure: { } failure } => routing with { Change = null, Failure = failure },
-            FederationCommand.EndClientChange end => Ended(image, routing, end, now),
+            FederationCommand.EndClientChange end => Ended(routing, end, now),
             FederationCommand.NoteClientOrigins note => routing with { Routes = routing.Routes.WithOrigins(note.Origins) },
             _ => routing with { Routes = routing.Routes.WithoutReturns(), IsRecent = false },
         };
@@ -82,7 +81,7 @@ internal static class ClientRules
         var after = Interrupted(before, moved.Name);
         if (!ReferenceEquals(next, before.Routes))
         {
-            var shifts = before.WaysTo(next, regions).Select(way => ClientEpochs.Needed(image, moved.Tenant, way, lowest: null));
+            var shifts = before.WaysTo(next, regions).Select(way => Terms.EpochShifts.Needed(image, moved.Tenant, way, lowest: null));
             after = Changed(after, next, shifts, now) with { Number = before.Number + 1, IsAfterLoss = true };
         }
 
@@ -120,18 +119,12 @@ internal static class ClientRules
             _ => [],
         };
 
-    private static ClientRouting Ended(FederationImage image, ClientRouting routing, FederationCommand.EndClientChange end, Now now)
+    private static ClientRouting Ended(ClientRouting routing, FederationCommand.EndClientChange end, Now now)
     {
-        // Consumers may still arrive from an earlier loss, also after their old region has truncated.
-        var change = routing.Change!;
-        var isAfterLoss = change is { Skipped.IsEmpty: false } or { HidesTruncation: true } || HidesTruncation(image, end.Tenant, change)
-            || routing is { IsRecent: true, IsAfterLoss: true };
-        var shifts = isAfterLoss ? end.Shifts.Select(SwitchEpochs.AfterLoss) : end.Shifts;
-        return Changed(routing, change.Next, shifts, now) with { IsAfterLoss = isAfterLoss, Removed = end.Removed };
+        // Consumers may still arrive from an earlier loss.
+        var isAfterLoss = !routing.Change!.Skipped.IsEmpty || routing is { IsRecent: true, IsAfterLoss: true };
+        return Changed(routing, routing.Change.Next, end.Shifts, now) with { IsAfterLoss = isAfterLoss, Removed = end.Removed };
     }
-
-    private static bool HidesTruncation(FederationImage image, string tenant, ClientChange change) => (change.Uses ?? []).Any(use =>
-        !use.IsGroup && ClientEpochs.HidesTruncation(image.TopicReadAs(tenant, use.Name), new(use.From), new(use.To)));
 
     /// <summary>A failover moves no clients of another tenant. But their positions in a shared topic may be beyond its new end.</summary>
     private static IEnumerable<FederationRecord> OfReaders(FederationImage image, Decision decision) =>
@@ -145,7 +138,6 @@ internal static class ClientRules
 
     private static ClientRouting Interrupted(ClientRouting routing, string topic) => routing with
     {
-        IsAfterLoss = routing.IsAfterLoss || routing.IsRecent,
         Change = null,
         Failure = routing.Change is null ? routing.Failure : $"topic {topic} has failed over meanwhile",
     };

@@ -21,11 +21,6 @@ internal static class FollowCheck
         return [.. topics.OfType<string>(), .. ids, .. missing, .. more];
     }
 
-    /// <summary>Gateways send such consumers back as after a loss. They cannot tell them from others, which may repeat records.</summary>
-    public static IEnumerable<string> DueTruncations(FederationImage image, ClientApplication client, RegionId from, RegionId to) =>
-        client.ReadTopics.Where(name => ClientEpochs.HidesTruncation(image.TopicReadAs(client.Tenant, name), from, to))
-            .Select(name => $"{from} has not truncated {name} since its failover, so consumers may repeat records, as after a loss");
-
     /// <summary>Why a topic's name does not mean the same log in a region; null if it does.</summary>
     public static string? WhyStays(FederationImage image, string tenant, string topic, RegionId to)
     {

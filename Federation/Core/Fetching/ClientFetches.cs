@@ -64,6 +64,9 @@ public sealed class ClientFetches(short version, sbyte isolationLevel)
     /// <summary>The topics that had errors in the last response. The next fetch needs their leaders, although it may not name them.</summary>
     public (string Name, Guid Id)[] FailedTopics() => _unrouted.Count == 0 ? [] : [.. _unrouted.Select(static p => (p.Key.Topic, p.Key.TopicId)).Distinct()];
 
+    /// <summary>The offset from which the client fetches a partition; null if it does not.</summary>
+    internal long? OffsetOf(PartitionKey partition) => _partitions.GetValueOrDefault(partition)?.Wanted?.FetchOffset;
+
     /// <summary>Whether a request names all its partitions. Otherwise, it names the changes of a session.</summary>
     public static bool IsFull(FetchRequest request) => request.SessionEpoch is BrokerFetches.NewSession or BrokerFetches.NoSession;
 

@@ -2,6 +2,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.TenantMoves;
+using Federation.Core.Terms;
 using Kernel;
 using static Federation.Core.Grants.SharedCopyState;
 using static Federation.Core.RegionControl.RegionCall;
@@ -75,11 +76,18 @@ internal sealed class CopySteps(RegionMachine machine, SharedCopy copy)
 
         if (logs.Differing.Count + logs.Endless.Count > 0)
         {
-            yield return Note(_copy with { State = Filling, Source = null });
+            var cut = logs.Differing.Count > 0 ? TermRules.CutOf(Topic, machine.Region, Topic.FencingEpoch, logs.Differing) : _copy.Cut;
+            yield return Note(_copy with { State = Filling, Source = null, Cut = cut });
             yield return All.One(new CopyFork(machine, Topic, _copy).Keep(logs));
             var removed = logs.Differing.Concat(logs.Endless).ToList();
             yield return All.One(_copy.IsOnKafka ? GiveUp(removed) : Truncate(removed));
             yield break;
+        }
+
+        // Members that check no leader epochs would keep their positions beyond the truncation.
+        if (_copy is { IsOnKafka: false, Cut: { } last } && last.FencingEpoch > _copy.FencingEpoch && logs.Own is not null)
+        {
+            yield return All.One(Truncate([], last.Offsets));
         }
 
         var isUnchanged = linkProblem is not null && machine.Image.IsCurrent(_copy, machine.Region);
@@ -90,7 +98,8 @@ internal sealed class CopySteps(RegionMachine machine, SharedCopy copy)
     public IEnumerable<RegionCall> Open()
     {
         yield return All.One(SavedOffsets.Restore(_copy));
-        yield return Note(ReplacedCopy.Open(_copy, machine.WallMs));
+        yield return All.One(_copy is { IsOnKafka: true, Cut: not null } ? SavedOffsets.RemoveReaders(machine.Image, _copy.Topic) : []);
+        yield return Note(_copy with { State = Ready });
     }
 
     /// <summary>Deletes the copy. Unless the topic was deleted, it first checks that another place has the records (rule N7).</summary>
@@ -175,9 +184,10 @@ internal sealed class CopySteps(RegionMachine machine, SharedCopy copy)
     }
 
     /// <summary>The brokers also lower the groups' offsets.</summary>
-    private IEnumerable<RegionCall> Truncate(List<OffsetRange> ranges)
+    private IEnumerable<RegionCall> Truncate(List<OffsetRange> ranges, IReadOnlyList<long>? highestCommits = null)
     {
-        var alter = new AlterHome(_copy.TopicId, new(Topic.Home, Topic.FencingEpoch, HomeStep.None, []), ranges);
+        var task = new HomeTask(Topic.Home, Topic.FencingEpoch, HomeStep.None, []) { HighestCommits = highestCommits };
+        var alter = new AlterHome(_copy.TopicId, task, ranges);
         yield return alter;
         if (alter.Result.Error != Protocol.Wire.ErrorCode.None)
         {
@@ -195,7 +205,7 @@ internal sealed class CopySteps(RegionMachine machine, SharedCopy copy)
             yield return Note(_copy, offsets: some);
         }
 
-        yield return Note(ReplacedCopy.Begin(machine.Image, _copy, Topic, machine.Region, ranges, machine.WallMs));
+        yield return Note(_copy with { State = Deleting });
     }
 
     /// <summary>Always fails, because the step has to begin again in the new epoch.</summary>

@@ -48,6 +48,21 @@ internal static class SavedOffsets
     /// <summary>Stores the offsets that groups lack. Their members join again, and so give up their positions in the old log.</summary>
     public static IEnumerable<RegionCall> Restore(SharedCopy copy) => Restore(copy.Topic, copy.Offsets);
 
+    /// <summary>
+    /// Lets the other consumers of the old log join again too: those whose groups have no offsets yet. If they check no leader epochs, they
+    /// would keep their positions.
+    /// </summary>
+    public static IEnumerable<RegionCall> RemoveReaders(FederationImage image, string topic)
+    {
+        var read = new ReadNamedGroups(group => QualifiedName.Parse(group).Tenant is var tenant
+            && (QualifiedName.IsOf(topic, tenant) || image.Attached(tenant, topic) is not null));
+        yield return read;
+        yield return RegionCall.All.Calls(
+            from sample in read.Result
+            where sample.Members.Any(member => member.Assigned?.Any(one => one.Topic == topic) == true)
+            select new RemoveMembers(sample));
+    }
+
     private static IEnumerable<RegionCall> Restore(string topic, IReadOnlyList<SavedOffset> offsets)
     {
         var kafka = new KafkaTopic(topic);

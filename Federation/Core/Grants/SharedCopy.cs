@@ -45,11 +45,8 @@ public sealed record SharedCopy(string Cluster, string Topic, Guid TopicId, bool
     /// <summary>The readers' offsets while a copy on Apache Kafka is replaced. Kafka deletes them with the topic.</summary>
     public ImmutableArray<SavedOffset> Offsets { get; init; } = [];
 
-    /// <summary>From where its last replacement has removed records; null if it was never replaced.</summary>
+    /// <summary>From where it has last had other records than its topic; null if it never had.</summary>
     public ReplicaCut? Cut { get; init; }
-
-    /// <summary>Until when gateways tell consumers of that, in milliseconds since the Unix epoch; null until the copy is ready.</summary>
-    public long? CutUntilMs { get; init; }
 
     /// <summary>Its key in <see cref="FederationImage.SharedCopies"/>.</summary>
     internal string Key => KeyOf(Cluster, Topic);

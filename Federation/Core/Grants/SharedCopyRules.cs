@@ -1,6 +1,7 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.TenantMoves;
+using Federation.Core.Terms;
 using Kernel.Ids;
 using static Federation.Core.Clusters.ClusterRules;
 using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
@@ -30,17 +31,21 @@ internal static class SharedCopyRules
             return Refuse(FederationError.Conflict, $"the move of tenant {note.Tenant} uses the copy");
         }
 
-        var raised = BeginsReplacement(image, copy) ? ReplacedCopy.Of(copy)!.RaiseEpochs(image, copy) : [];
         return copy.Offsets.Length > MaxOffsetsPerNote || copy.Offsets.Length + known?.Offsets.Length > MaxOffsets
             ? Refuse(FederationError.Invalid, $"the control ledger keeps at most {MaxOffsets} offsets for a copy")
-            : Accept([new FederationRecord.SharedCopyNoted(note.Tenant, note.Region.Name, copy, note.IsDeleted), .. raised]);
+            : Accept([new FederationRecord.SharedCopyNoted(note.Tenant, note.Region.Name, copy, note.IsDeleted)]);
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.SharedCopyNoted noted)
     {
         var copy = noted.Copy;
         var earlier = copy.State == SharedCopyState.Ready ? null : image.SharedCopies.GetValueOrDefault(copy.Key)?.Offsets;
-        image = BeginsReplacement(image, copy) ? ReplacedCopy.ForgetFormerCopies(image, copy, new(noted.Region)) : image;
+        if (copy.Cut is { } cut && image.TopicOf(copy) is { } topic && image.FindCluster(copy.Cluster) is { } cluster
+            && topic.WithCut(cut, image.SlotOf(cluster), copy.FencingEpoch) is var after && !ReferenceEquals(after, topic))
+        {
+            image = image.WithTopic(after);
+        }
+
         return noted.IsDeleted ? Without(image, copy)
             : With(image, copy with { Offsets = [.. copy.Offsets.UnionBy(earlier ?? [], static one => (one.Group, one.Partition))] });
     }
@@ -51,14 +56,13 @@ internal static class SharedCopyRules
         _ when after.Grants.IsEmpty && after.SharedCopies.IsEmpty => after,
         FederationRecord.ClusterStateChanged { State: ClusterState.Removed } removed =>
             after.SharedCopies.Values.Where(copy => copy.Cluster == removed.Cluster).Aggregate(after, Without),
-        FederationRecord.TenantPlaced placed => AfterPlacement(before, after, new(placed.Region), placed.Tenant, nowMs: null),
+        FederationRecord.TenantPlaced placed => AfterPlacement(before, after, new(placed.Region), placed.Tenant),
 
         // The move may have let the copies accept writes.
         FederationRecord.TenantMoveAdvanced { Phase: TenantMovePhase.Cancelling } move => after.SharedCopies.Values
             .Where(copy => copy.Owner.Name == move.Tenant && before.IsInMove(copy, new(move.Region)))
             .Aggregate(after, static (image, copy) => With(image, copy with { Source = null })),
-        FederationRecord.OfTenantMove move =>
-            AfterPlacement(before, after, new(move.Region), move.Tenant, (move as FederationRecord.TenantMoveAdvanced)?.AtMs),
+        FederationRecord.OfTenantMove move => AfterPlacement(before, after, new(move.Region), move.Tenant),
         _ => after,
     };
 
@@ -102,7 +106,7 @@ internal static class SharedCopyRules
     /// When an owner gets another cluster, replicas and copies exchange their roles. Neither is deleted, because that would delete the
     /// readers' offsets.
     /// </summary>
-    private static FederationImage AfterPlacement(FederationImage before, FederationImage after, RegionId region, string owner, long? nowMs)
+    private static FederationImage AfterPlacement(FederationImage before, FederationImage after, RegionId region, string owner)
     {
         var (from, to) = (before.PlacementOf(region, owner), after.PlacementOf(region, owner));
         if (from == to)
@@ -131,11 +135,8 @@ internal static class SharedCopyRules
             });
         }
 
-        return ReplacedCopy.Keep(before, after, region, owner, nowMs);
+        return after;
     }
-
-    private static bool BeginsReplacement(FederationImage image, SharedCopy copy) =>
-        copy.Cut?.FencingEpoch > (image.SharedCopies.GetValueOrDefault(copy.Key)?.Cut?.FencingEpoch ?? 0);
 
     private static FederationImage With(FederationImage image, SharedCopy copy) =>
         image with { SharedCopies = image.SharedCopies.SetItem(copy.Key, copy with { Version = image.Version }) };

@@ -16,13 +16,6 @@ public sealed record TopicGrant(string Owner, string Topic, Guid TopicId, string
     /// <summary>The ledger's version at which the reader has attached it; otherwise 0.</summary>
     public long AttachedAt { get; init; }
 
-    /// <summary>
-    /// The replaced copies that a move has taken from the reader, at most one for each region; null if there was none. Its consumers may
-    /// not have noticed their <see cref="SharedCopy.Cut"/> yet.
-    /// </summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public IReadOnlyList<SharedCopy>? FormerCopies { get; init; }
-
     /// <summary>The topic's name on all clusters, also on the reader's.</summary>
     [JsonIgnore]
     public string ClusterName => QualifiedName.Of(Owner, Topic);

@@ -1,5 +1,4 @@
 using Federation.Core.Bundles;
-using Federation.Core.Clients;
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -26,7 +25,7 @@ public static class CommitRules
             if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka))
             {
                 // With another cluster's leader epoch, a consumer would believe that the log was truncated.
-                var hasOwnEpochs = topic is not null && ClientEpochs.HasForeignEpochs(topic);
+                var hasOwnEpochs = topic?.HasForeignEpochs() == true;
                 yield return commit with
                 {
                     TopicId = topic?.HomeId ?? commit.TopicId,

@@ -81,6 +81,9 @@ public sealed record FederatedTopic(
     /// <summary>Whether a region's replica has the home's batches unchanged. Otherwise only their records can be compared.</summary>
     public bool HasEqualBytes(RegionId region) => !IsRebuilt && (region == Home || !IsOnKafka(region));
 
+    /// <summary>Whether the same record may have another leader epoch in each region.</summary>
+    internal bool HasForeignEpochs() => IsRebuilt || KafkaReplicas.Any(replica => replica.Region != Home);
+
     /// <summary>Whether the topic's logs are compacted.</summary>
     internal bool IsCompacted() => (Configs.GetValueOrDefault("cleanup.policy") ?? Defaults?.GetValueOrDefault("cleanup.policy") ?? "")
         .Contains("compact", StringComparison.Ordinal);
@@ -142,9 +145,22 @@ public sealed record FederatedTopic(
     [JsonInclude]
     internal long? TruncatedMs { get; init; }
 
-    /// <summary>The last replacement of each region's replica on Apache Kafka; null if there was none.</summary>
+    /// <summary>Where other records have taken the offsets of earlier ones, the oldest first; null if that has never happened.</summary>
     [JsonInclude]
-    internal IReadOnlyList<Grants.ReplacedCopy>? Replacements { get; init; }
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<Terms.Term>? Terms { get; init; }
+
+    /// <summary>
+    /// By the name of each region that has yet to truncate: see <see cref="Core.Terms.TermRules.FollowedBy"/>. Null for none.
+    /// </summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyDictionary<string, long>? Followed { get; init; }
+
+    /// <summary>The forks that were deleted with a replica on Apache Kafka, until the new replica is ready; null for none.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<ReplicaCut>? Discarded { get; init; }
 
     /// <summary>Records that returned regions had and the home lacks, newest last.</summary>
     public ImmutableArray<TopicFork> Forks { get; init; } = [];

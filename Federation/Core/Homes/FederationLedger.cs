@@ -175,7 +175,6 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.TopicDeleted deleted => Removal.DeletedTopic.Remember(image, QualifiedName.Of(deleted.Tenant, deleted.Name)),
             FederationRecord.OfTenant tenant => TenantRules.Apply(image, tenant),
             FederationRecord.TenantsUsed used => UseRules.Apply(image, used),
-            FederationRecord.ReplicaRejoined back => ApacheKafka.ReplacedReplicas.AfterRejoin(image, MoveRules.Apply(image, back), back),
             FederationRecord.OfMove move => MoveRules.Apply(image, move),
             FederationRecord.SequencesNoted noted => ApacheKafka.SequenceRules.Apply(image, noted),
             FederationRecord.RecordsSkipped skipped => SkippedRules.Apply(image, skipped),

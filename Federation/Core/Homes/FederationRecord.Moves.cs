@@ -60,6 +60,12 @@ public abstract partial record FederationRecord
         /// <summary>The new home of a failover corrects its earlier report.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool RaisesStart { get; init; }
+
+        /// <summary>
+        /// The offsets begin a term. Those of release d0d43aa do not: consumers may have read beyond them with any epoch of Apache Kafka.
+        /// </summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool BeginsTerm { get; init; }
     }
 
     /// <summary>

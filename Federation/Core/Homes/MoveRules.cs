@@ -79,7 +79,7 @@ internal static class MoveRules
     /// <summary>The ledger after a record about a topic's home.</summary>
     public static FederationImage Apply(FederationImage image, FederationRecord.OfMove record) =>
         image.Topics.TryGetValue(QualifiedName.Of(record.Tenant, record.Name), out var topic)
-            ? image.WithTopic(Apply(topic, record))
+            ? image.WithTopic(Terms.TermRules.After(image, topic, Apply(topic, record), record))
             : image;
 
     /// <summary>The topic after a record about its home. A record that does not match the topic's state changes nothing.</summary>
@@ -146,7 +146,7 @@ internal static class MoveRules
             topic with { Forks = With(topic.Forks.Remove(earlier), ForkOf(topic, kept)) },
         FederationRecord.ForkKept kept => topic with { Forks = With(topic.Forks, ForkOf(topic, kept)) },
         FederationRecord.ForkSettled or FederationRecord.ForkReconciled or FederationRecord.ForkMissing => ForkRules.Apply(topic, record),
-        FederationRecord.ReplicaRejoined back => Rejoined(topic, back),
+        FederationRecord.ReplicaRejoined back => Rejoined(KafkaRules.BeforeRejoin(topic, back), back),
         _ => topic,
     };
 
@@ -356,6 +356,7 @@ internal static class MoveRules
         : Decided(topic, new FederationRecord.HomeFenced(topic.Tenant.Name, topic.Name, fenced.Ends)
         {
             RaisesStart = topic.StartsBefore(fenced.Ends),
+            BeginsTerm = topic.IsPromoting,
         });
 
     private static Decision<FederationRecord, FederationReply> Drained(FederatedTopic topic, FederationCommand.NoteDrained drained) =>

@@ -55,4 +55,22 @@ internal enum PlantedBug
 
     /// <summary>A removed mirror that an old disk brings back is not noticed.</summary>
     ReturnedMirrorIgnored,
+
+    /// <summary>A failover begins no term.</summary>
+    FailoverWithoutTerm,
+
+    /// <summary>The records that only one cluster has had end without a term.</summary>
+    CutWithoutTerm,
+
+    /// <summary>A region that has yet to truncate gives its records the epoch of the present term.</summary>
+    ForkLabelledAsTopic,
+
+    /// <summary>A home that has been on Apache Kafka shows its cluster's epochs.</summary>
+    HomeShowsOwnEpochs,
+
+    /// <summary>A mirror serves consumers that have not checked their positions since the last term.</summary>
+    OldTermNotFenced,
+
+    /// <summary>A commit is not lowered to the end of its term.</summary>
+    CommitPassesTerm,
 }

@@ -27,7 +27,7 @@ public static class RepairRules
     {
         Topics = AfterRestore(image.Topics),
         Leaving = AfterRestore(image.Leaving),
-        Tenants = Drills.DrillRules.AfterRestore(Tenancy.Accounts.TenantRules.AfterRestore(Clients.ClientEpochs.AfterRestore(image))),
+        Tenants = Drills.DrillRules.AfterRestore(Tenancy.Accounts.TenantRules.AfterRestore(Terms.EpochShifts.AfterRestore(image))),
 
         // Some may have been ended after the backup.
         SignIns = image.SignIns.Clear(),

@@ -270,4 +270,7 @@ internal sealed record HomeAttempts(HomeTask Task, Instant Since)
 
     /// <summary>Since when the home has not answered requests to compare the logs.</summary>
     public Instant? UncomparedSince { get; set; }
+
+    /// <summary>The groups have joined again after a truncation. They need not at each attempt to report that.</summary>
+    public bool HasRemovedReaders { get; set; }
 }

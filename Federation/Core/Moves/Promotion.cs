@@ -81,12 +81,14 @@ internal sealed class Promotion(RegionMachine machine, FederatedBundle? bundle, 
     }
 
     /// <summary>
-    /// A home can lose the end of a log and keep its groups, whose state is on other disks. They would skip the next records (rule N9).
+    /// A home can lose the end of a log and keep its groups, whose state is on other disks. They would skip the next records (rule N9). So
+    /// would those that have read beyond the cut of a bundle.
     /// </summary>
     private IEnumerable<RegionCall> LowerOffsets(MemberState member, ReplicaState? replica)
     {
         var (topic, region) = (member.Topic, machine.Region);
-        if (topic.Move is not { IsRestore: true } restore || topic.IsOnKafka(region)
+        var wasCut = !topic.IsCommitLog && topic.Forks.Any(fork => fork.IsBeyondCut && fork.FencingEpoch == topic.FencingEpoch);
+        if (topic.Move is not { } restore || !(restore.IsRestore || wasCut) || topic.IsOnKafka(region)
             || (replica?.Source, replica?.FencingEpoch) != (region.Name, topic.FencingEpoch))
         {
             yield break;

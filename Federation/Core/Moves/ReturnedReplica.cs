@@ -2,6 +2,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Terms;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.Moves;
@@ -56,6 +57,11 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
         }
 
         yield return All.One(ranges.Count > 0 ? Truncate(ranges, isNew: known is null) : []);
+        if ((ranges.Count > 0 ? ranges : known?.Ranges) is { Count: > 0 } removed && !_topic.IsOnKafka(machine.Region))
+        {
+            yield return All.One(RemoveReaders(removed));
+        }
+
         var homeHasAll = _compared?.Beyond(replica.Ends) is [];
         if (homeHasAll && _topic.IsRebuilt && !_topic.IsOnKafka(machine.Region))
         {
@@ -84,6 +90,20 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
         else if (machine.Now - (attempts.UncomparedSince ??= machine.Now) < HomeLimit)
         {
             yield return new Fail(compare.Failure.Message);
+        }
+    }
+
+    /// <summary>
+    /// A consumer that checks no leader epochs would keep its position, and skip the records that get these offsets next. So its group
+    /// begins again at the lowered offsets. That has to follow the truncation, because members could read the records again until then.
+    /// </summary>
+    private IEnumerable<RegionCall> RemoveReaders(IReadOnlyList<OffsetRange> removed)
+    {
+        if (!attempts.HasRemovedReaders && !_topic.IsCommitLog && !_topic.IsSchemaLog)
+        {
+            var starts = TermRules.CutOf(_topic, machine.Region, _cut.FencingEpoch, removed).Offsets;
+            yield return All.One(new MemberState(machine, _topic, replica.Task with { HighestCommits = starts }).Alter());
+            attempts.HasRemovedReaders = true;
         }
     }
 

@@ -22,9 +22,6 @@ internal sealed record AttachedTopic(string Alias, string ClusterName, Guid Clus
 
     /// <summary>The cluster's replica is not ready. Members keep their partitions, and clients retry their requests.</summary>
     public bool IsPaused { get; init; }
-
-    /// <summary>The last replacement of a copy from which the reader has read; null if there was none.</summary>
-    public ReplacedCopy? Replaced { get; init; }
 }
 
 /// <summary>The topics that a tenant has attached, in one region. Immutable.</summary>
@@ -40,7 +37,6 @@ internal sealed class AttachedTopics
     public AttachedTopics(IReadOnlyList<AttachedTopic> topics)
     {
         All = topics;
-        HasReplaced = topics.Any(static topic => topic.Replaced is not null);
         foreach (var topic in topics)
         {
             _byAlias[topic.Alias] = topic;
@@ -54,9 +50,6 @@ internal sealed class AttachedTopics
     public IReadOnlyList<AttachedTopic> All { get; }
 
     public IReadOnlyCollection<AttachedTopic> Served => _byClusterName.Values;
-
-    /// <summary>Whether one of the topics has <see cref="AttachedTopic.Replaced"/>.</summary>
-    public bool HasReplaced { get; }
 
     public bool IsEmpty => All.Count == 0;
 
@@ -77,7 +70,6 @@ internal sealed class AttachedTopics
             topics.Add(new(grant.Alias!, grant.ClusterName, id ?? Guid.Empty, IsServed: id is not null, shown ?? Guid.Empty)
             {
                 IsPaused = isPaused,
-                Replaced = ReplacedCopy.Of(image, grant, region),
             });
         }
 

@@ -50,7 +50,7 @@ public sealed record MovedTenant(TenantId Tenant, RegionId Region)
 }
 
 /// <summary>What gateways need to let the clients of a tenant continue on the cluster to which it has moved. Immutable.</summary>
-/// <param name="EpochShift">What gateways add to the cluster's leader epochs, so that clients never see them go back. See <see cref="MovedEpochs"/>.</param>
+/// <param name="EpochShift">What gateways add to the cluster's leader epochs, so that clients never see them go back.</param>
 /// <param name="IsOnKafka">The tenant has moved to Apache Kafka, so its records have other leader epochs than before.</param>
 /// <param name="Ids">The transactional ids at the switch, by the tenant's names. See <see cref="MovedProducers"/>.</param>
 public sealed record Arrival(int EpochShift, bool IsOnKafka, ImmutableSortedDictionary<string, MovedId> Ids)

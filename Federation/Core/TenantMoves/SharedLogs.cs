@@ -1,6 +1,7 @@
 using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.TenantMoves;
@@ -19,9 +20,11 @@ internal sealed class SharedLogs(MoveRun run)
 
     public IReadOnlyDictionary<string, SampledTopic> Target { get; private set; } = new Dictionary<string, SampledTopic>();
 
-    /// <summary>For each partition, how much lower the target's leader epoch is.</summary>
-    public IEnumerable<long> EpochDifferences => Source.Values.SelectMany(topic =>
-        topic.Logs.Zip(Target.GetValueOrDefault(topic.Name)?.Logs ?? [], static (log, copy) => log.LeaderEpoch - (long)copy.LeaderEpoch));
+    /// <summary>
+    /// For each partition, how much lower the target's leader epoch may be. Readers of a copy may have seen the top of the range.
+    /// </summary>
+    public IEnumerable<long> EpochDifferences => _topics.SelectMany(topic => (Target.GetValueOrDefault(topic.ClusterName)?.Logs ?? [])
+        .Select(copy => HomeEpochs.FirstLeaderEpochOf(topic.NextFencingEpoch + 1) - (long)copy.LeaderEpoch));
 
     public All ReadSource() => Read(run.From, found => Source = found.Topics);
 

@@ -16,8 +16,11 @@ namespace Federation.Core.TenantMoves;
 /// </summary>
 internal sealed class TenantUnit(MoveRun run, MoveWork work) : IMoveUnit
 {
-    /// <summary>How much higher than the source's the first leader epochs are that clients see of the target. The source may have elections until the switch.</summary>
-    public const int SpareEpochs = 1_024;
+    /// <summary>
+    /// How much higher than the source's the first leader epochs are that clients see of the target. The source may have elections until
+    /// the switch, and a home on Apache Kafka adds its own to the start of its range.
+    /// </summary>
+    public const int SpareEpochs = 32_768;
 
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 

@@ -17,10 +17,6 @@ internal static class BundleRoutes
     /// <summary>The bundle of a topic, which need not exist; null if there is none.</summary>
     public static FederatedBundle? OfTopic(GatewayRequest r, string? topic) => topic is null ? null : r.Connection.Image?.BundleOfTopic(r.Tenant.Names.Tenant.Name, topic);
 
-    /// <summary>Whether a group's offsets have to travel without leader epochs: see <see cref="CommittedEpochs"/>.</summary>
-    public static bool HasOtherEpochs(GatewayRequest r, string group) => OfId(r, group) is { } bundle
-        && CommittedEpochs.Differ(r.Connection.Image!.Topics.GetValueOrDefault(bundle.LogClusterName), r.Tenant.View.Region);
-
     /// <summary>Whether a group belongs to a bundle whose home is on Federation's brokers in another region.</summary>
     public static bool ReadsMirrorOfBrokers(GatewayRequest r, string group) => OfId(r, group) is { } bundle
         && r.Connection.Image!.Topics.GetValueOrDefault(bundle.LogClusterName) is { } log

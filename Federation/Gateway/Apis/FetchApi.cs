@@ -1,6 +1,4 @@
-using System.Runtime.InteropServices;
 using Federation.Core.Fetching;
-using Federation.Core.Grants;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
@@ -39,16 +37,11 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             && request.RackId != r.Tenant.View.Region.Name;
         r.Connection.Zone.Rack = isZone ? request.RackId : null;
         request.RackId = "";
-        for (var (i, count) = (0, r.ShowsReplacement() ? request.Topics.Count : 0); i < count; i++)
-        {
-            var topic = request.Topics[i];
-            if (r.ReplacementAskedAs(topic.Topic, topic.TopicId) is not null)
-            {
-                ReplacedCopy.Fence(topic, r.Arrival.EpochShift);
-            }
-        }
-
         r.ToCluster(request);
+        if (r.EpochTranslation.TakeLastEpochs(request) is { } diverged)
+        {
+            return new(AnswerDiverged(r, request, diverged));
+        }
 
         if (r.Version <= SkippedMarkers.LastVersion)
         {
@@ -128,10 +121,8 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
     protected override void Clean(GatewayRequest r, FetchResponse response)
     {
-        var epochs = r.Connection.Route.Place?.Routing.IsRecent == true ? r.Tenant.FailoverEpochsIn(r.Connection.Image!) : null;
         foreach (var topic in response.Responses)
         {
-            var replaced = r.ReplacementOf(topic.Topic, topic.TopicId);
             foreach (var partition in topic.Partitions)
             {
                 if (r.Version <= SkippedMarkers.LastVersion)
@@ -140,8 +131,6 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
                 }
 
                 r.Connection.Traffic.CountRead(r.Tenant.Names.Tenant.Name, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);
-                epochs?.Apply(TopicOf(topic), r.Arrival.EpochShift, MemoryMarshal.AsMemory(partition.Records.Memory).Span);
-                replaced?.Show(partition);
             }
         }
     }
@@ -154,9 +143,21 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             .Select(topic => (r.Names.TopicToTenant(topic.Name), r.Translation.IdToTenant(topic.Id))),
     ];
 
-    /// <summary>A fetch can wait at a broker for long. Meanwhile, a switch or a move may pause reads, or a grant may end.</summary>
+    /// <summary>
+    /// A fetch can wait at a broker for long. Meanwhile, a switch or a move may pause reads, a grant may end, or a term begin.
+    /// </summary>
     private static bool WithholdsRecords(GatewayRequest r) =>
-        LeaveStep.PausesReads(r) || r.Connection.Moves.AreReadsPaused || r.HaveGrantsChanged;
+        LeaveStep.PausesReads(r) || r.Connection.Moves.AreReadsPaused || r.HaveGrantsChanged || !r.Tenant.Epochs().Continues(r.Epochs);
+
+    /// <summary>No broker was asked. So a client with a session has to name all its partitions again, and then gets none.</summary>
+    private Answer AnswerDiverged(GatewayRequest r, FetchRequest request, List<TopicAnswer> diverged)
+    {
+        FetchResponse response = ClientFetches.IsFull(request) ? new() { Responses = diverged }
+            : new() { ErrorCode = (short)ErrorCode.FetchSessionIdNotFound };
+        JoinTopics(response);
+        r.NamesToTenant(response);
+        return r.Write(response);
+    }
 
     private async ValueTask<Answer> ServeWholeAsync(GatewayRequest r, FetchRequest request)
     {
@@ -165,6 +166,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         try
         {
             AnswerFilter.Endpoints(response);
+            await LaggingMirrors.WaitAsync(r, response, request, session: null).ConfigureAwait(false);
             Clean(r, response);
             r.ToTenant(response);
         }
@@ -185,7 +187,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         FetchResponse response;
         try
         {
-            if (gather.Translation.Topics != r.Translation.Topics)
+            if (gather.Translation.Topics != r.Translation.Topics || !r.Epochs.Continues(gather.Epochs ?? r.Epochs))
             {
                 // The client finds no session, and names all its partitions again.
                 gather.End(r);
@@ -199,9 +201,11 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
                 gather = new(new(r.Version, request.IsolationLevel), r.Translation);
             }
 
+            gather.Epochs = r.Epochs;
             response = error == ErrorCode.None ? await gather.RunAsync(r, request, replies).ConfigureAwait(false) : new() { ErrorCode = (short)error };
             JoinTopics(response);
             ForgetOldLeaders(r, response);
+            await LaggingMirrors.WaitAsync(r, response, request, gather.Fetches).ConfigureAwait(false);
             Clean(r, response);
             r.ToTenant(response);
             if (!state.TryKeep(gather))

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Federation.Core.Fetching;
+using Federation.Core.Terms;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Grants;
 using Federation.Gateway.Upstream;
@@ -30,6 +31,9 @@ internal sealed class FetchGather(ClientFetches fetches, Translation translation
 
     /// <summary>How the session's partitions were translated.</summary>
     public Translation Translation => translation;
+
+    /// <summary>The leader epochs with which the session's partitions were translated; null before its first fetch.</summary>
+    public TenantEpochs? Epochs { get; set; }
 
     /// <summary>Serves a fetch. The request and the response have the cluster's names. After an exception, this can only be disposed.</summary>
     /// <param name="replies">Gets the brokers' answers, which the caller disposes when the response was sent.</param>

@@ -1,6 +1,4 @@
 using Federation.Core.ApacheKafka;
-using Federation.Core.Bundles;
-using Federation.Core.Clients;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
@@ -42,16 +40,6 @@ internal sealed class OffsetCommitApi : CoordinatorApi<OffsetCommitRequest, Offs
 
     protected override ValueTask<Answer> ServeAsync(GatewayRequest r, OffsetCommitRequest request)
     {
-        foreach (var topic in r.ShowsReplacement() ? request.Topics : [])
-        {
-            r.ReplacementAskedAs(topic.Name, topic.TopicId)?.Lower(topic);
-        }
-
-        if (BundleRoutes.HasOtherEpochs(r, request.GroupId))
-        {
-            CommittedEpochs.Remove(request);
-        }
-
         r.Connection.NoteUse(UseKind.Commit, request.GroupId);
         return base.ServeAsync(r, request);
     }
@@ -142,17 +130,8 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
     {
         // On Apache Kafka, another region's commit has its time in the metadata.
         static string? Own(string? metadata) => metadata is null ? null : ImportedCommits.Read(metadata).Metadata;
-        string NameOf(string? group) => r.Tenant.Names.ToTenant(group ?? ((OffsetFetchRequest)r.Message!).GroupId);
 
         r.Translation.Filter.Offsets(response);
-        var hidesEpochs = r.Connection.Image is { } image
-            && ClientEpochs.HidesCommitted(image, r.Tenant.Names.Tenant, r.Tenant.View.Region);
-        hidesEpochs |= r.ShowsReplacement();
-        if (hidesEpochs || BundleRoutes.Exist(r))
-        {
-            CommittedEpochs.Remove(response, group => hidesEpochs || BundleRoutes.HasOtherEpochs(r, NameOf(group)));
-        }
-
         response.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.Metadata = Own(partition.Metadata)));
         response.Groups.ForEach(static group => group.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.Metadata = Own(partition.Metadata))));
     }

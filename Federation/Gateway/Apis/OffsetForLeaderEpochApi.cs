@@ -1,16 +1,14 @@
-using Federation.Core.Clients;
-using Federation.Core.Groups;
-using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Asked = Protocol.Wire.Messages.OffsetForLeaderEpochRequest.OffsetForLeaderTopic.OffsetForLeaderPartition;
 using Topic = Protocol.Wire.Messages.OffsetForLeaderEpochRequest.OffsetForLeaderTopic;
 using TopicAnswer = Protocol.Wire.Messages.OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult;
 
 namespace Federation.Gateway.Apis;
 
-/// <summary>OffsetForLeaderEpoch: every partition is answered by its leader.</summary>
+/// <summary>OffsetForLeaderEpoch: every partition is answered by its leader, and by the terms of its topic.</summary>
 internal sealed class OffsetForLeaderEpochApi
     : LeaderApi<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, Topic, Topic.OffsetForLeaderPartition, TopicAnswer>
 {
@@ -43,23 +41,20 @@ internal sealed class OffsetForLeaderEpochApi
 
     /// <summary>Sends a copy, because <see cref="Clean"/> needs the epochs that the consumer has named.</summary>
     protected override OffsetForLeaderEpochRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, OffsetForLeaderEpochRequest part) =>
-        With(part, part.Topics.ConvertAll(topic => EndsOf(r, topic.Topic) is { } ends ? ToCluster(topic, ends) : topic));
+        With(part, part.Topics.ConvertAll(topic => ToCluster(r, topic)));
 
     protected override void Clean(GatewayRequest r, OffsetForLeaderEpochResponse response)
     {
         var asked = ((OffsetForLeaderEpochRequest)r.Message!).Topics
             .SelectMany(static topic => topic.Partitions, static (topic, p) => (Key: (topic.Topic, p.Partition), Asked: p))
-            .ToLookup(static one => one.Key, static one => (one.Asked.LeaderEpoch, one.Asked.CurrentLeaderEpoch));
+            .ToLookup(static one => one.Key, static one => one.Asked.LeaderEpoch);
         foreach (var topic in response.Topics)
         {
-            var ends = EndsOf(r, topic.Topic);
-            foreach (var partition in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
+            // If the gateway has missed the end of a switch, the consumer has read on elsewhere.
+            var mayBeAhead = r.Connection.Route.Place is { IsLeaving: true } && r.Tenant.HomeOfCopy(topic.Topic) is not null;
+            foreach (var answer in topic.Partitions.Where(static partition => partition.ErrorCode == 0))
             {
-                var (epoch, leaderEpoch) = asked[(topic.Topic, partition.Partition)].FirstOrDefault((-1, -1));
-                if (ends?.Correct(partition, epoch, leaderEpoch) != true)
-                {
-                    MovedEpochs.KeepPosition(r.Arrival, partition);
-                }
+                r.EpochTranslation.Complete(topic.Topic, answer, asked[(topic.Topic, answer.Partition)].FirstOrDefault(-1), mayBeAhead);
             }
         }
     }
@@ -67,20 +62,10 @@ internal sealed class OffsetForLeaderEpochApi
     protected override void Merge(OffsetForLeaderEpochResponse into, OffsetForLeaderEpochResponse part) =>
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);
 
-    /// <summary>Null unless the topic is federated, and the ledger has routes or shifts for the tenant's clients.</summary>
-    private static EpochEnds? EndsOf(GatewayRequest r, string clusterName) =>
-        r.Connection is { Route.Place: { } place, Image: { } image } && image.Topics.TryGetValue(clusterName, out var topic)
-            ? new(place.Routing, image.AsReadBy(topic, r.Tenant.Names.Tenant.Name), r.Tenant.View.Region)
-            {
-                IsLeaving = place.IsLeaving,
-                Replaced = r.ReplacementOf(clusterName, Guid.Empty),
-            }
-            : null;
-
-    private Topic ToCluster(Topic topic, EpochEnds ends) => With(topic, topic.Partitions.ConvertAll(p => new Topic.OffsetForLeaderPartition
+    private Topic ToCluster(GatewayRequest r, Topic topic) => With(topic, topic.Partitions.ConvertAll(p => new Asked
     {
         Partition = p.Partition,
         CurrentLeaderEpoch = p.CurrentLeaderEpoch,
-        LeaderEpoch = ends.ToCluster(p.Partition, p.LeaderEpoch),
+        LeaderEpoch = r.EpochTranslation.ToRecord(r.Epochs.Find(topic.Topic, Guid.Empty), p.LeaderEpoch),
     }));
 }

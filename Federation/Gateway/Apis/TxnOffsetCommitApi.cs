@@ -54,14 +54,11 @@ internal sealed class TxnOffsetCommitApi : CoordinatorApi<TxnOffsetCommitRequest
         }
 
         request.MirrorRegion = BundleRoutes.ReadsMirrorOfBrokers(r, request.GroupId) ? r.Tenant.View.Region.Name : "";
-        if (BundleRoutes.HasOtherEpochs(r, request.GroupId))
+
+        // The home of a bundle checks a job's input by its epochs, but gets only those that it knows.
+        if (BundleRoutes.OfId(r, request.GroupId) is not null && r.EpochTranslation.HasLostInput(request, r.Names.TopicToCluster))
         {
-            CommittedEpochs.Remove(request);
-        }
-        else if (BundleRoutes.OfId(r, request.GroupId) is { } bundle && r.Connection.Image is { } image
-            && image.MovesOf(r.Tenant.View.Region, r.Tenant.Names.Tenant.Name) is not null)
-        {
-            CommittedEpochs.RemoveCopied(request, image.Topics.GetValueOrDefault(bundle.LogClusterName), r.Tenant.View.Region);
+            return r.Write(Refused(r, request, ErrorCode.IllegalGeneration));
         }
 
         r.Connection.NoteUse(UseKind.Commit, request.GroupId);

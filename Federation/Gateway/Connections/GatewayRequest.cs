@@ -3,6 +3,7 @@ using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
+using Federation.Core.Terms;
 using Federation.Gateway.Apis;
 using Federation.Gateway.Grants;
 using Federation.Gateway.Pipeline;
@@ -115,6 +116,11 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// </summary>
     public Core.TenantMoves.Arrival Arrival =>
         connection.Moves.ArrivalOf(connection.Software.IsOwn() ? null : connection.Route.Place?.Routing);
+
+    /// <summary>The leader epochs of the tenant's topics when the request first needed them. Its answer uses the same ones.</summary>
+    public TenantEpochs Epochs => field ??= Tenant.Epochs();
+
+    public EpochTranslation EpochTranslation => new(Arrival, Epochs);
 
     private bool IsTooNew => Cluster.Apis?.Serves(header.ApiKey, Version) == false;
 

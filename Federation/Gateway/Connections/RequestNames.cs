@@ -1,9 +1,6 @@
-using Federation.Core.ApacheKafka;
-using Federation.Core.Grants;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
-using Federation.Core.TenantMoves;
 using Federation.Gateway.Zones;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -18,10 +15,10 @@ internal static class RequestNames
     /// <param name="protocolType">The group's protocol type, if the request does not have it.</param>
     public static void ToCluster(this GatewayRequest r, IWireMessage request, int nodeId = ToClusterVisitor.NoBroker, string? protocolType = null)
     {
-        MovedEpochs.ToCluster(r.Arrival, request);
         var visitor = new ToClusterVisitor(
             r.Translation.View, r.Key, nodeId, r.Translation.IdToCluster, protocolType, r.UnknownBrokers, r.Brokers, r.Cluster.Routes);
         request.Visit(visitor, r.Version);
+        r.EpochTranslation.ToCluster(request);
     }
 
     /// <summary>Translates the cluster's answer to the tenant's names and ids. Resources of other tenants must have been removed before.</summary>
@@ -29,8 +26,14 @@ internal static class RequestNames
     /// <param name="said">Whether the request has this word. Error messages may then repeat it.</param>
     public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null)
     {
-        // OffsetForLeaderEpochApi translates only the ends that the ledger does not decide.
-        MovedEpochs.ToTenant(answer is OffsetForLeaderEpochResponse ? Arrival.None : r.Arrival, answer);
+        r.EpochTranslation.ToTenant(answer);
+        r.NamesToTenant(answer, protocolType, said);
+    }
+
+    /// <summary>The same for an answer that has the tenant's leader epochs already.</summary>
+    public static void NamesToTenant(
+        this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null)
+    {
         AttachedAnswers.Clean(r.Names, answer);
         var visitor = new ToTenantVisitor(r.Translation.View, r.Translation.IdToTenant, protocolType, said, r.UnknownBrokers)
         {
@@ -54,20 +57,6 @@ internal static class RequestNames
         }
     }
 
-    /// <summary>The replacement of a topic's log, by the cluster's name or id, if the client may have yet to learn of it.</summary>
-    public static ReplacedCopy? ReplacementOf(this GatewayRequest r, string name, Guid id) =>
-        ((r.Attached.ByClusterId(id) ?? r.Attached.ByClusterName(name))?.Replaced ?? OwnReplacements(r)?.Find(name, id)) is { } replaced
-        && IsShown(r, replaced) ? replaced : null;
-
-    /// <summary>The same, by the tenant's name or id.</summary>
-    public static ReplacedCopy? ReplacementAskedAs(this GatewayRequest r, string name, Guid id) =>
-        id == Guid.Empty ? r.ReplacementOf(r.Names.TopicToCluster(name), id) : r.ReplacementOf("", r.Translation.IdToCluster(id));
-
-    /// <summary>Whether any topic has such a replacement.</summary>
-    public static bool ShowsReplacement(this GatewayRequest r) =>
-        (r.Attached.HasReplaced && HasShown(r, r.Attached.All.Select(static topic => topic.Replaced)))
-        || (OwnReplacements(r) is { All.Count: > 0 } own && HasShown(r, own.All));
-
     /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The id is zero if the request has the name itself.</summary>
     public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.NameOf(id) is not null;
 
@@ -82,12 +71,4 @@ internal static class RequestNames
         return r.Granted.ByAlias(name) is not null ? $"Topic '{name}' already exists."
             : RemoteHomes.WhyTaken(image, r.Tenant.View.Region, r.Tenant.Names.Tenant, name);
     }
-
-    private static TenantReplacements? OwnReplacements(GatewayRequest r) =>
-        r.Connection is { Route.Place: not null, Image: { } image } && r.Arrival.EpochShift > 0 ? r.Tenant.ReplacementsIn(image) : null;
-
-    private static bool HasShown(GatewayRequest r, IEnumerable<ReplacedCopy?> all) => all.Any(one => one is not null && IsShown(r, one));
-
-    private static bool IsShown(GatewayRequest r, ReplacedCopy replaced) =>
-        replaced.IsShown(r.Arrival.EpochShift, r.Connection.Clock.WallMs);
 }

@@ -50,7 +50,7 @@ public sealed partial class AlterHomeRequest
     public bool DeletesMirror { get; set; }
 
     /// <summary>
-    /// By partition, the offsets to which those of groups are lowered. No records are removed.
+    /// By partition, the offsets to which those of groups are lowered. Their members join again. No records are removed.
     /// </summary>
     [Field("0+", Tag = 3, Tagged = "0+")]
     public List<long> HighestCommits { get; set; } = [];

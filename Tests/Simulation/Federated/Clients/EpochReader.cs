@@ -101,8 +101,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         Story.Detail($"the reader in {Region} is at {_position}; in epoch {epoch}, its epoch {_lastEpoch} ends at {end.Offset}");
         if (end.Offset < _position)
         {
-            var mayGoBack = Followers?.KeepPositions != true || Followers.MayGoBackTo(partition: 0, end.Offset);
-            Rules.Require("F2", mayGoBack, $"without a fault, a follower goes back to {end.Offset}");
+            Rules.Require("F2", Followers?.KeepPositions != true, $"without a fault, a follower goes back to {end.Offset}");
             World.Story.Count("truncations that readers noticed");
             Records.RemoveAll(record => record.Offset >= end.Offset);
             (_position, _lastEpoch) = (Math.Max(0, end.Offset), end.Epoch);

@@ -23,7 +23,6 @@ internal sealed class Followers(World world)
     private readonly List<Member> _members = [];
     private readonly List<Loss> _losses = [];
     private Round? _round;
-    private long _routesBefore;
     private bool _isAuditing;
 
     /// <summary>The region of their only configured address.</summary>
@@ -87,7 +86,7 @@ internal sealed class Followers(World world)
     /// <summary>Only a command or a failover moves them. So a region that returns takes none back (F4).</summary>
     public async Task WatchAsync(Round round)
     {
-        (_round, AreSent, _routesBefore) = (round, false, Routing.Number);
+        (_round, AreSent) = (round, false);
         _losses.Clear();
         for (var before = Region; !round.IsOver; await Task.Delay(PollMs))
         {
@@ -121,16 +120,6 @@ internal sealed class Followers(World world)
             await Task.Delay(MaxPauseMs);
         }
     }
-
-    /// <summary>
-    /// Whether clients have changed regions in this round during the minutes of a loss, and the offset is from after the topic's failover.
-    /// Gateways cannot tell the followers from the lost region's clients, because the epochs of Apache Kafka are alike.
-    /// </summary>
-    public bool MayGoBackTo(int partition, long offset) => Routing is { IsAfterLoss: true } routing && routing.Number != _routesBefore
-        && routing.ShiftOf(Region) > 0 && world.Find(Topic) is { LastFailover: > 0, HomeStart: var start } topic
-        && ClientEpochs.HasForeignEpochs(topic)
-        && topic.Forks.SelectMany(static fork => fork.Ranges).Where(range => range.Partition == partition)
-            .Select(static range => range.From).Append(start.ElementAtOrDefault(partition)).Min() <= offset;
 
     /// <summary>The loss of a gateway's region that it did not know of; null for none.</summary>
     public Loss? LossAfter(GatewayView gateway) => _losses.Find(loss => loss.Region == gateway.Region

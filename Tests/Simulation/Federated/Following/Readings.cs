@@ -73,7 +73,7 @@ internal sealed class Readings(World world, Followers followers)
     private bool MayRepeat(Stored record, Ownership first)
     {
         var wasCommitted = record.Offset < first.Committed;
-        return followers.MayBeginAgain || followers.MayLoseCommits || followers.MayGoBackTo(record.Partition, record.Offset)
+        return followers.MayBeginAgain || followers.MayLoseCommits
             || (!wasCommitted && (!world.IsCalm || IsOrphan(first)));
     }
 }

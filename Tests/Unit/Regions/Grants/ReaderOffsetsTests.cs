@@ -112,9 +112,6 @@ public sealed class ReaderOffsetsTests
         _behind = null;
         Assert.Null(Switch().Refusal);
         Assert.True(ClientRouting.Of(Image, "billing").ShiftOf("us") > 0);
-
-        _ledger.FailOver(Ap, [5, 5]);
-        Assert.True(ClientRouting.Of(Image, "billing").IsAfterLoss);
     }
 
     [Fact]

@@ -9,6 +9,7 @@ using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy;
 using Federation.Core.TenantMoves;
+using Federation.Core.Terms;
 using Kernel.Ids;
 using Protocol.Wire.Messages;
 using Tests.Unit.Homes;
@@ -40,7 +41,7 @@ public sealed class SharedCopyRulesTests
 
     private SharedCopy Copy => Assert.Single(_image.SharedCopies.Values);
 
-    private ReplacedCopy? Shown => AttachedTopics.Of(_image, "bank", Eu).ByAlias("input")!.Replaced;
+    private ReplicaEpochs Epochs => new(_image, Orders, "bank", Eu, isUpgraded: true);
 
     [Fact]
     public void The_fork_of_a_copy_is_not_reported_on_the_cluster_from_which_it_has_moved()
@@ -71,27 +72,16 @@ public sealed class SharedCopyRulesTests
     }
 
     [Fact]
-    public void After_a_loss_a_group_gets_no_epochs_that_its_copy_has_from_Apache_Kafka()
-    {
-        Accept(new TakeOverCopy("shop", "kafka", ClusterKind.ApacheKafka), new PlaceTenant("bank", "eu"));
-        Assert.False(ClientEpochs.HidesCommitted(_image, new("bank"), Eu));
-        Accept(new ChangeClients("bank", 0, new(ClientRoutes.None, 0, ["us"])), new EndClientChange("bank", 1, null, [new("eu", 1)], null));
-        Assert.True(ClientEpochs.HidesCommitted(_image, new("bank"), Eu));
-    }
-
-    [Fact]
     public void Only_consumers_of_a_replaced_copy_go_back_to_its_first_removed_record()
     {
-        var first = Replace(from: 7, nowMs: 0);
-        var shift = (int)ClientRouting.Of(_image, "bank").ShiftOf("eu");
-        Assert.Equal((true, false, false), (first.IsShown(shift, 0), first.IsShown(shift, first.UntilMs), first.IsShown(0, 0)));
-        Assert.Equal((7, EpochEnds.NotTruncated), (first.EndOf(0, asked: 0), first.EndOf(0, first.Epoch)));
-        Assert.Equal(EpochEnds.NotTruncated, first.EndOf(partition: 1, asked: 0));
+        var (first, leader) = (Epochs.OfRecord(0), Epochs.OfLeader(0));
+        Replace(from: 7);
+        var second = Epochs.OfRecord(0);
+        Assert.Equal((7, Term.NotTruncated, ReplicaEpochs.Refused), (EndOf(first), EndOf(second), Epochs.ToLeader(leader)));
+        Assert.Equal(Term.NotTruncated, Orders.EndOf(partition: 0, epoch: 0));
 
-        var second = Replace(from: 20, nowMs: 1);
-        Assert.Equal(7, second.EndOf(0, asked: 0));
-        Assert.True(ClientRouting.Of(_image, "bank").ShiftOf("eu") > shift);
-        Assert.Equal(30, Replace(from: 30, second.UntilMs).EndOf(0, second.Epoch));
+        Replace(from: 20);
+        Assert.Equal((7, 20), (EndOf(first), EndOf(second)));
     }
 
     [Theory]
@@ -99,63 +89,18 @@ public sealed class SharedCopyRulesTests
     [InlineData("bank", "eu")]
     public void Consumers_learn_of_a_replaced_copy_also_after_the_owner_or_the_reader_has_moved(string tenant, string cluster)
     {
-        var replaced = Replace(from: 7, nowMs: 0);
+        var read = Epochs.OfRecord(0);
+        Replace(from: 7);
         Accept(tenant == "shop" ? new TakeOverCopy(tenant, cluster, ClusterKind.ApacheKafka) : new PlaceTenant(tenant, cluster));
         Assert.Null(_image.CopyOn(cluster, "shop.orders"));
-        Assert.Equal(replaced, Shown);
-    }
-
-    [Fact]
-    public void A_snapshot_keeps_a_former_copy()
-    {
-        var (replaced, codec, bytes) = (Replace(from: 7, nowMs: 0), new ControlCodec(), new ArrayBufferWriter<byte>());
-        Accept(new PlaceTenant("bank", "eu"));
-        codec.WriteImage(bytes, _image);
-        _image = codec.ReadImage(bytes.WrittenSpan);
-        Assert.Equal((replaced.Epoch, replaced.UntilMs, 7), (Shown!.Epoch, Shown.UntilMs, Shown.EndOf(0, asked: 0)));
-    }
-
-    [Fact]
-    public void The_next_replacement_includes_that_of_a_former_copy()
-    {
-        Replace(from: 7, nowMs: 0);
-        Accept(new TakeOverCopy("shop", "kafka", ClusterKind.ApacheKafka), new PlaceTenant("shop", "eu"));
-        var next = Replace(from: 20, nowMs: 1);
-        Assert.Equal((7, Orders.FencingEpoch), (next.EndOf(0, asked: 0), next.Cut.FencingEpoch));
-    }
-
-    [Fact]
-    public void A_replacement_that_a_move_interrupts_is_not_shown_for_ever()
-    {
-        Accept(Note(ReplacedCopy.Begin(_image, Copy, Orders, Eu, [new(0, 7, 100)], nowMs: 0)));
-        var before = _image;
-        Accept(new PlaceTenant("bank", "eu"));
-        Assert.Null(Shown);
-
-        _image = ReplacedCopy.Keep(before, _image, Eu, "bank", nowMs: 5);
-        Assert.Equal((7, 600_005), (Shown!.EndOf(0, asked: 0), Shown.UntilMs));
-    }
-
-    [Fact]
-    public void A_former_copy_hides_no_later_truncation_on_our_brokers()
-    {
-        var replaced = Replace(from: 7, nowMs: 0);
-        Accept(new PlaceTenant("bank", "eu"));
-        long EndOf(int asked, long found)
-        {
-            var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { EndOffset = found };
-            new EpochEnds(ClientRouting.Of(_image, "bank"), Orders, Eu) { Replaced = Shown }.Correct(answer, asked);
-            return answer.EndOffset;
-        }
-
-        Assert.Equal((7, 20, EpochEnds.NotTruncated), (EndOf(0, 20), EndOf(replaced.Epoch, 20), EndOf(replaced.Epoch, -1)));
+        Assert.Equal(7, EndOf(read));
     }
 
     [Fact]
     public void A_restored_ledger_raises_the_epochs_of_readers_whose_copy_may_have_been_replaced()
     {
-        var tenants = ClientEpochs.AfterRestore(_image);
-        Assert.True(tenants.Find("bank")!.Clients!.ShiftOf("eu") > FailoverEpochs.Of(fencingEpoch: 10));
+        var tenants = EpochShifts.AfterRestore(_image);
+        Assert.True(tenants.Find("bank")!.Clients!.ShiftOf("eu") > HomeEpochs.LabelOf(fencingEpoch: 10, slot: 0));
         Assert.Null(tenants.Find("shop")!.Clients);
     }
 
@@ -256,12 +201,13 @@ public sealed class SharedCopyRulesTests
 
     private static NoteSharedCopy Note(SharedCopy copy) => new("shop", Eu, copy, IsDeleted: false);
 
-    private ReplacedCopy Replace(long from, long nowMs)
+    private long EndOf(int epoch) => Epochs.EndOf(partition: 0, epoch, found: (-1, -1)).Offset;
+
+    private void Replace(long from)
     {
         _image = _image.WithTopic(Orders with { FencingEpoch = Orders.FencingEpoch + 1 });
-        Accept(Note(ReplacedCopy.Begin(_image, Copy, Orders, Eu, [new(0, from, 100)], nowMs)));
-        Accept(Note(ReplacedCopy.Open(Copy, nowMs)));
-        return Shown!;
+        Accept(Note(Copy with { State = SharedCopyState.Filling, Cut = new(Eu, Orders.FencingEpoch, [from]) }));
+        Accept(Note(Copy with { State = SharedCopyState.Ready, FencingEpoch = Orders.FencingEpoch }));
     }
 
     private void Accept(params FederationCommand[] commands)

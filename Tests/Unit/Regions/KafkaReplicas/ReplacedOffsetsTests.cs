@@ -25,9 +25,11 @@ public sealed class ReplacedOffsetsTests
     [Fact]
     public void Groups_with_members_get_their_offsets_before_gateways_show_the_topic()
     {
-        Start(untilMs: long.MaxValue);
+        Start(hadFork: true);
         Assert.Equal([("demo.ahead", 20, true), ("demo.behind", 7, true)], _commits);
-        Assert.Equal(["demo.ahead", "demo.behind"], _driver.Calls.OfType<TenantCall.RemoveMembers>().Select(static one => one.Group.Name));
+        Assert.Equal(
+            ["demo.ahead", "demo.behind", "demo.uncommitted"],
+            _driver.Calls.OfType<TenantCall.RemoveMembers>().Select(static one => one.Group.Name));
         Assert.False(IsHidden);
     }
 
@@ -35,7 +37,7 @@ public sealed class ReplacedOffsetsTests
     public void The_topic_stays_hidden_until_the_home_has_named_the_offsets()
     {
         _homeAnswers = false;
-        Start(untilMs: long.MaxValue);
+        Start(hadFork: true);
         Assert.Equal((true, 0), (IsHidden, _commits.Count));
 
         _homeAnswers = true;
@@ -44,9 +46,9 @@ public sealed class ReplacedOffsetsTests
     }
 
     [Fact]
-    public void An_old_replacement_sets_no_group_back()
+    public void A_mirror_that_had_no_fork_sets_no_group_back()
     {
-        Start(untilMs: 0);
+        Start(hadFork: false);
         Assert.Equal((false, 0), (IsHidden, _commits.Count));
     }
 
@@ -55,9 +57,9 @@ public sealed class ReplacedOffsetsTests
     private static GroupSample Group(string name, params GroupMember[] members) =>
         new($"demo.{name}", GroupType.Classic, "Stable", members, new Dictionary<TopicPartition, SampledOffset>());
 
-    private void Start(long untilMs)
+    private void Start(bool hadFork)
     {
-        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { Replacements = [new(new(Us, 1, [20, 0]), untilMs)] });
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { Discarded = hadFork ? [new(Us, 1, [20, 0])] : null });
         _ = new Replicas(_driver.Machine);
         _driver.Run(_ledger, seconds: 3, Answer);
     }
@@ -71,6 +73,7 @@ public sealed class ReplacedOffsetsTests
 
         var member = new GroupMember("member", null, "app", GroupType.Classic, null);
         GroupSample[] here = [Group("ahead", member), Group("behind", member), Group("idle"), Group("other", member)];
+        here = [.. here, Group("uncommitted", member with { Assigned = [new("demo.orders", 0)] })];
         return call switch
         {
             KafkaCall kafka => kafka.SendWith(_kafka),

@@ -198,55 +198,6 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
-    public void Where_records_have_other_epochs_the_ledger_says_what_a_loss_has_truncated()
-    {
-        long? End() => EndFromLedger(_ledger.Orders with { IsRebuilt = true }, Us);
-        Ask(new ClientWish.Standby(null, "eu", "us"));
-        Assert.Equal(long.MaxValue, End());
-        _ledger.FailOver(Us, [5, 7]);
-        Assert.Equal(7, End());
-        Assert.Null(EndFromLedger(_ledger.Orders, Us));
-        Run(400);
-        Assert.Null(End());
-    }
-
-    [Fact]
-    public void A_late_consumer_gets_the_end_of_the_epoch_that_its_new_region_had_at_the_switch()
-    {
-        var orders = PutOnKafka();
-        Assert.Equal(0, AskedOfCluster(orders, 0));
-        Ask(ToUs);
-        Run(400);
-        Assert.Null(EndFromLedger(orders, Us));
-        Assert.Equal((-1, 3, 4), (AskedOfCluster(orders, -1), AskedOfCluster(orders, 0), AskedOfCluster(orders, 4)));
-        Assert.Equal(0, AskedOfCluster(orders, 0, partition: 2));
-        Assert.Equal(0, AskedOfCluster(orders with { LastFailover = 2 }, 0));
-        Assert.Equal(0, AskedOfCluster(orders with { KafkaReplicas = [new(Us, Guid.AllBitsSet, IsFilling: false)] }, 0));
-    }
-
-    [Theory]
-    [InlineData(0, 3)]
-    [InlineData(2, 0)]
-    public void From_a_lost_region_it_does_so_only_if_no_failover_has_truncated_its_topic(long lastFailover, int asked)
-    {
-        var orders = PutOnKafka(lastFailover);
-        _down = Eu;
-        Ask(ToUs, skipsUnreachable: true, isForced: true);
-        Run(400);
-        Assert.Equal(("us", asked), (Serving, AskedOfCluster(orders, 0)));
-    }
-
-    [Theory]
-    [InlineData(1, SwitchEpochs.MaxTopics)]
-    [InlineData(100, SwitchEpochs.MaxPartitions / 100)]
-    public void The_ledger_keeps_a_limited_number_of_these_epochs(int partitions, int topics)
-    {
-        var facts = FactsOf(Us, [.. Enumerable.Repeat(1, partitions)]);
-        Assert.Null(SwitchEpochs.Of([_ledger.Orders], Us, facts));
-        Assert.Equal(topics, SwitchEpochs.Of(Enumerable.Repeat(PutOnKafka(), 1_000), Us, facts)!.Count);
-    }
-
-    [Fact]
     public void The_way_back_leaves_the_own_clients_of_a_region_that_did_not_answer_at_the_failover()
     {
         _clients.Add(new("us", _clients[0].Client with { Principal = "billing", Groups = [], SinceMs = -1 }));
@@ -302,150 +253,23 @@ public sealed class ClientChangesTests
     }
 
     [Fact]
-    public void A_rule_that_moves_no_client_does_not_hide_the_truncation_of_a_loss()
+    public void A_rule_that_moves_no_client_does_not_shorten_the_time_in_which_those_of_a_lost_region_arrive()
     {
         Ask(new ClientWish.Standby(null, "eu", "us"));
         _ledger.FailOver(Us, [5, 7]);
         var number = Routing.Number;
         Ask(new ClientWish.Follow(!Routing.Routes.FollowsHomes));
         Assert.Equal((number + 1, null), (Routing.Number, Routing.Change));
-        Assert.Equal(7, EndFromLedger(_ledger.Orders with { IsRebuilt = true }, Us));
+        Assert.True(Routing.IsAfterLoss);
     }
 
     [Fact]
-    public void A_planned_switch_that_brings_no_other_epochs_does_not_hide_the_truncation_of_a_failover()
+    public void A_planned_switch_need_not_wait_until_the_old_region_has_truncated()
     {
-        FederatedTopic OnKafka(RegionId region) =>
-            _ledger.Orders with { LastFailover = 2, KafkaReplicas = [new(region, OrdersId, IsFilling: false)] };
-
+        _ledger.FailOver(Us, [5, 7]);
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { IsRebuilt = true });
         Ask(ToUs);
         Assert.Equal("us", Serving);
-        Assert.Null(EndFromLedger(OnKafka(Ap), Us));
-        Assert.Null(EndFromLedger(OnKafka(Us), Eu));
-        Assert.NotNull(EndFromLedger(OnKafka(Eu) with { Home = Us }, Us));
-        Assert.NotNull(EndFromLedger(OnKafka(Us), Us));
-        Assert.NotNull(EndFromLedger(OnKafka(Ap) with { IsRebuilt = true }, Us));
-    }
-
-    [Fact]
-    public void A_planned_switch_that_would_hide_a_truncation_is_refused_until_the_old_region_has_made_it()
-    {
-        _ledger.FailOver(Us, [5, 7]);
-        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { IsRebuilt = true });
-        Assert.Contains("eu has not truncated orders", Ask(ToUs).Refusal!.Message, StringComparison.Ordinal);
-        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, _ledger.Orders.FencingEpoch));
-        Ask(ToUs);
-        Assert.Equal("us", Serving);
-    }
-
-    [Fact]
-    public void A_switch_that_is_forced_before_the_truncation_sends_consumers_back_to_the_failover()
-    {
-        _ledger.FailOver(Us, [5, 7]);
-        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { IsRebuilt = true });
-        Ask(ToUs, isForced: true);
-        Assert.Equal(("us", 7), (Serving, EndFromLedger(_ledger.Orders, Us)));
-    }
-
-    [Fact]
-    public void A_truncation_during_a_forced_switch_does_not_make_it_a_planned_one()
-    {
-        _ledger.FailOver(Us, [5, 7]);
-        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { IsRebuilt = true });
-        var change = new ClientChange(ClientRoutes.None, 0, []) { Uses = [new("eu", "us", "orders", IsGroup: false)] };
-        _ledger.Do(new FederationCommand.ChangeClients("demo", Routing.Number, change));
-        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, _ledger.Orders.FencingEpoch));
-        _ledger.Do(new FederationCommand.EndClientChange("demo", Routing.Number, null, [new("us", 1)], null));
-        Assert.Equal(7, EndFromLedger(_ledger.Orders, Us));
-    }
-
-    [Fact]
-    public void A_consumer_from_the_lost_region_goes_back_although_the_home_has_moved_again()
-    {
-        Ask(new ClientWish.Standby(null, "eu", "us"));
-        _ledger.FailOver(Us, [5, 7]);
-        var lost = _ledger.Orders with { IsRebuilt = true, HomeStart = [50, 70], LastMove = new(Ap, Us, IsFailover: false, 0, null) };
-        var returned = lost with { Cuts = [], Forks = [new(Eu, lost.LastFailover, "fork", [new(1, 7, 9)])] };
-        var first = HomeEpochs.FirstLeaderEpochOf(lost.LastFailover);
-        Assert.Equal((7, 7), (EndFromLedger(lost, Us, first - 1), EndFromLedger(returned, Us, first - 1)));
-        Assert.Equal((7, EpochEnds.NotTruncated), (EndFromLedger(returned, Us, epoch: 0), EndFromLedger(returned, Us, first)));
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_further_switch_after_a_loss_sends_only_the_lost_regions_consumers_back(bool hasReturned)
-    {
-        Ask(new ClientWish.Standby(null, "eu", "us"));
-        _ledger.FailOver(Us, [5, 7]);
-        var cuts = hasReturned ? [] : _ledger.Orders.Cuts;
-        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { Cuts = cuts, KafkaReplicas = [new(Ap, OrdersId, IsFilling: false)] });
-        _ledger.Do(new FederationCommand.ChangeClients("demo", Routing.Number, new(Routing.Routes, 0, [])));
-        _ledger.Do(new FederationCommand.EndClientChange("demo", Routing.Number, null, [new("ap", 1)], null));
-        Assert.Equal(7, EndFromLedger(_ledger.Orders, Ap, epoch: 0));
-        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(_ledger.Orders, Ap, HomeEpochs.FirstLeaderEpochOf(_ledger.Orders.LastFailover)));
-    }
-
-    [Fact]
-    public void After_the_truncation_a_switch_sends_back_only_the_consumers_that_have_read_nothing_since_the_failover()
-    {
-        _ledger.FailOver(Us, [5, 7]);
-        _ledger.Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, _ledger.Orders.FencingEpoch));
-        Ask(ToUs);
-        var topic = _ledger.Orders with { IsRebuilt = true, KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] };
-        var first = HomeEpochs.FirstLeaderEpochOf(topic.LastFailover);
-        Assert.Equal(7, EndFromLedger(topic, Us, first - 1));
-        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(topic, Us, first));
-        Assert.Equal(EpochEnds.NotTruncated, EndFromLedger(topic, Us, epoch: 0));
-    }
-
-    [Fact]
-    public void A_consumer_goes_back_to_a_fork_that_begins_before_the_start_of_the_new_home()
-    {
-        Ask(new ClientWish.Standby(null, "eu", "us"));
-        _ledger.FailOver(Us, [5, 7]);
-        var (orders, epoch) = (_ledger.Orders with { IsRebuilt = true }, _ledger.Orders.LastFailover);
-        TopicFork[] forks = [new(Eu, epoch - 1, "older", [new(1, 0, 2)]), new(Eu, epoch, "last", [new(0, 1, 6), new(1, 3, 6)])];
-        Assert.Equal(3, EndFromLedger(orders with { Forks = [.. forks] }, Eu));
-    }
-
-    [Fact]
-    public void Also_after_a_loss_our_brokers_answer_in_a_region_that_has_got_no_clients()
-    {
-        Ask(new ClientWish.Standby(null, "eu", "us"));
-        _ledger.FailOver(Us, [5, 7]);
-        Assert.Null(EndFromLedger(_ledger.Orders with { IsRebuilt = true }, Ap));
-    }
-
-    [Fact]
-    public void A_consumer_that_has_continued_after_a_loss_does_not_go_back_again()
-    {
-        Ask(new ClientWish.Standby(null, "eu", "us"));
-        _ledger.FailOver(Us, [5, 7]);
-        var (image, orders) = (_ledger.Image, _ledger.Orders with { IsRebuilt = true });
-        Assert.Null(EndFromLedger(orders, Us, HomeEpochs.FirstLeaderEpochOf(orders.FencingEpoch)));
-        Assert.False(ClientEpochs.HidesCommitted(image, orders.Tenant, Us));
-
-        var onKafka = image.Topics.SetItem(orders.ClusterName, orders with { KafkaReplicas = [new(Us, OrdersId, IsFilling: false)] });
-        Assert.True(ClientEpochs.HidesCommitted(image with { Topics = onKafka }, orders.Tenant, Us));
-
-        var movedFromKafka = image with
-        {
-            Topics = image.Topics.SetItem(orders.ClusterName, orders),
-            MovedTenants = image.MovedTenants.Add(MovedTenant.KeyOf(Us, orders.Tenant.Name), new(orders.Tenant, Us)),
-        };
-        Assert.True(ClientEpochs.HidesCommitted(movedFromKafka, orders.Tenant, Us));
-    }
-
-    [Fact]
-    public void After_a_loss_a_consumer_waits_for_a_mirror_that_lacks_its_epoch()
-    {
-        bool Waits(RegionId region) => Corrected(_ledger.Orders, region, epoch: 0).ErrorCode == (short)ErrorCode.OffsetNotAvailable;
-        Ask(new ClientWish.Standby(null, "eu", "us"));
-        Assert.False(Waits(Us));
-        _ledger.FailOver(Ap, [0, 0]);
-        Assert.True(Waits(Us));
-        Assert.False(Waits(Ap));
     }
 
     [Fact]
@@ -501,11 +325,10 @@ public sealed class ClientChangesTests
     [Fact]
     public void Records_and_snapshots_keep_the_routes()
     {
-        PutOnKafka();
         Ask(new ClientWish.Standby(null, "eu", "us"));
         _behind = "offset";
         Ask(ToUs);
-        Assert.Contains(Routing.Shifts, static shift => shift.Topics is [_]);
+        Assert.NotEmpty(Routing.Routes.Standbys);
         var (codec, record, image) = (new ControlCodec(), new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
         codec.WriteRecord(record, new FederationRecord.ClientsRouted("demo", Routing));
         codec.WriteImage(image, _ledger.Image);
@@ -513,35 +336,6 @@ public sealed class ClientChangesTests
         Assert.All(
             [read.Routing, ClientRouting.Of(codec.ReadImage(image.WrittenSpan), "demo")],
             copy => Assert.Equal(JsonSerializer.Serialize(Routing), JsonSerializer.Serialize(copy)));
-    }
-
-    private FederatedTopic PutOnKafka(long lastFailover = 0)
-    {
-        var orders = _ledger.Orders with
-        {
-            LastFailover = lastFailover,
-            KafkaReplicas = [new(Eu, OrdersId, IsFilling: false), new(Us, OrdersId, IsFilling: false)],
-        };
-        _ledger.Image = _ledger.Image with { Topics = _ledger.Image.Topics.SetItem(orders.ClusterName, orders) };
-        return orders;
-    }
-
-    private TenantFacts FactsOf(RegionId region, int[] epochs) => new(region == Eu ? _groups : [], new Dictionary<string, int>())
-    {
-        PartitionEpochs = new Dictionary<string, int[]> { ["demo.orders"] = epochs },
-    };
-
-    private int AskedOfCluster(FederatedTopic topic, int epoch, int partition = 1) =>
-        new EpochEnds(Routing, topic, Us).ToCluster(partition, epoch);
-
-    private long? EndFromLedger(FederatedTopic topic, RegionId region, int epoch = 0) =>
-        Corrected(topic, region, epoch).EndOffset is >= 0 and var end ? end : null;
-
-    private EpochEndOffset Corrected(FederatedTopic topic, RegionId region, int epoch)
-    {
-        var answer = new EpochEndOffset { Partition = 1, LeaderEpoch = epoch, EndOffset = -1 };
-        new EpochEnds(Routing, topic, region).Correct(answer, epoch);
-        return answer;
     }
 
     [Fact]
@@ -568,7 +362,7 @@ public sealed class ClientChangesTests
     {
         RegionCall.Execute execute => _ledger.Do(execute.Command),
         ReadTenantFacts read when read.Region == _down => new RegionFailure("down"),
-        ReadTenantFacts read => FactsOf(read.Region, [1, 3]),
+        ReadTenantFacts read => new TenantFacts(read.Region == Eu ? _groups : [], new Dictionary<string, int>()),
         ReadClients read when read.Region == _down => new RegionFailure("down"),
         ReadClients read => new RegionClients(
             [.. _clients.Where(one => one.Region == read.Region.Name).Select(static one => one.Client)],

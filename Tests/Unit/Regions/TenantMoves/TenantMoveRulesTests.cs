@@ -115,7 +115,7 @@ public sealed class TenantMoveRulesTests
     {
         Switch();
         var fetch = new FetchRequest { Topics = [new() { Partitions = [new() { CurrentLeaderEpoch = shown }] }] };
-        MovedEpochs.ToCluster(Arrival, fetch);
+        new Federation.Core.Terms.EpochTranslation(Arrival, new(FederationImage.Empty, "shop", new("eu"), true)).ToCluster(fetch);
         Assert.Equal(own, fetch.Topics[0].Partitions[0].CurrentLeaderEpoch);
     }
 

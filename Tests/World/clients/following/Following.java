@@ -23,6 +23,10 @@ public class Following {
 
         var topics = List.of(args).subList(1, args.length);
         new Thread(() -> consume(settings, topics)).start();
+        if (settings.containsKey("reads.only")) {
+            return;
+        }
+
         var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
         for (var n = 0; ; n++) {
             var record = new ProducerRecord<>(topics.get(n / 3 % topics.size()), n % 3, "" + n, "customer" + n % 20);

@@ -13,6 +13,7 @@ import time
 mode, path, *topics = sys.argv[1:]
 with open(path) as file:
     settings = dict(line.strip().split("=", 1) for line in file if "=" in line and not line.startswith("#"))
+reads_only = settings.pop("reads.only", None)
 
 
 def report(event, detail):
@@ -27,6 +28,8 @@ def run(send, *polls):
     threading.excepthook = lambda thrown: report("failed", repr(thrown.exc_value))
     for poll in polls:
         threading.Thread(target=repeat, args=[poll], daemon=True).start()
+    while reads_only:
+        time.sleep(1)
     for n in itertools.count():
         send(topics[n // 3 % len(topics)], partition=n % 3, key=b"%d" % n, value=b"customer%d" % (n % 20))
         time.sleep(0.25)
@@ -68,8 +71,8 @@ def kafka_python():
     logging.basicConfig(level=logging.INFO, format="%(created).3f %(name)s %(message)s")
 
     # The timeouts are those of `fed client-config`.
-    producer = create(KafkaProducer, request_timeout_ms=5000, acks="all", delivery_timeout_ms=300000)
-    consumer = create(KafkaConsumer, request_timeout_ms=12000)
+    producer = None if reads_only else create(KafkaProducer, request_timeout_ms=5000, acks="all", delivery_timeout_ms=300000)
+    consumer = create(KafkaConsumer, request_timeout_ms=int(settings.get("session.timeout.ms", 10000)) + 2000)
     consumer.subscribe(topics)
 
     def send(topic, **record):

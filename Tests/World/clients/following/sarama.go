@@ -25,6 +25,10 @@ func main() {
 	sarama.Logger = log.New(os.Stderr, "", log.Lmicroseconds)
 	bootstrap, topics, config := strings.Split(settings["bootstrap.servers"], ","), os.Args[2:], configOf(settings)
 	go consume(must(sarama.NewConsumerGroup(bootstrap, settings["group.id"], config)), topics)
+	if settings["reads.only"] != "" {
+		select {}
+	}
+
 	producer := must(sarama.NewAsyncProducer(bootstrap, config))
 	go func() {
 		for {
@@ -64,6 +68,10 @@ func configOf(settings map[string]string) *sarama.Config {
 	config.Net.DialTimeout, config.Net.ReadTimeout = 2*time.Second, 12*time.Second
 	config.Consumer.Group.Heartbeat.Interval = time.Second
 	config.Consumer.Group.Rebalance.Retry.Backoff = 250 * time.Millisecond
+	if timeout, err := strconv.Atoi(settings["session.timeout.ms"]); err == nil {
+		config.Consumer.Group.Session.Timeout = time.Duration(timeout) * time.Millisecond
+	}
+
 	return config
 }
 

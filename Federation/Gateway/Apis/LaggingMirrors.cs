@@ -1,0 +1,58 @@
+using Federation.Core.Fetching;
+using Federation.Gateway.Connections;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+
+namespace Federation.Gateway.Apis;
+
+/// <summary>
+/// Lets a consumer wait whose position is beyond the end of a mirror, but in the topic. With OFFSET_OUT_OF_RANGE, it would reset its
+/// position, and skip or repeat records. The error does not say at which end of the log a position is, so this asks for the log's start.
+/// </summary>
+internal static class LaggingMirrors
+{
+    private const short ListOffsetsVersion = 2;
+    private const long Earliest = -2;
+
+    /// <summary>Replaces these errors with one after which all clients try again. The messages have the cluster's names.</summary>
+    /// <param name="session">Has the positions that the request leaves out; null if it names all.</param>
+    public static ValueTask WaitAsync(GatewayRequest r, FetchResponse response, FetchRequest request, ClientFetches? session)
+    {
+        // HTTP and gRPC readers ask for both ends themselves.
+        var isNeeded = response.Responses.Exists(static topic => topic.Partitions.Exists(IsOutOfRange)) && !r.Connection.Software.IsOwn();
+        return isNeeded ? ReplaceAsync(r, response, request, session) : default;
+    }
+
+    private static bool IsOutOfRange(FetchResponse.FetchableTopicResponse.PartitionData answer) =>
+        answer.ErrorCode == (short)ErrorCode.OffsetOutOfRange;
+
+    private static async ValueTask ReplaceAsync(GatewayRequest r, FetchResponse response, FetchRequest request, ClientFetches? session)
+    {
+        foreach (var topic in response.Responses.Where(static topic => topic.Partitions.Exists(IsOutOfRange)))
+        {
+            var replica = r.Epochs.Find(topic.Topic, topic.TopicId);
+            var asked = request.Topics.Where(one => (one.Topic, one.TopicId) == (topic.Topic, topic.TopicId))
+                .SelectMany(static one => one.Partitions).ToLookup(static one => one.Partition, static one => one.FetchOffset);
+            foreach (var answer in topic.Partitions.Where(IsOutOfRange))
+            {
+                var index = answer.PartitionIndex;
+                var offset = session?.OffsetOf(new(topic.Topic, topic.TopicId, index)) ?? asked[index].FirstOrDefault();
+                if (replica?.MayArrive(index, offset) == true && offset >= await StartAsync(r, replica.Topic, index).ConfigureAwait(false))
+                {
+                    answer.ErrorCode = (short)ErrorCode.NotLeaderOrFollower;
+                }
+            }
+        }
+    }
+
+    /// <summary>The log start offset; 0 if the leader does not say, so that the consumer asks again.</summary>
+    private static async Task<long> StartAsync(GatewayRequest r, string topic, int partition)
+    {
+        var broker = r.Cluster.Routes.TryLeader(topic, partition, out var node) ? r.Cluster.Broker(node) : r.Connection.AnyBroker();
+        var question = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = topic }] };
+        question.Topics[0].Partitions.Add(new() { PartitionIndex = partition, Timestamp = Earliest });
+        using var reply = broker is null ? null
+            : await r.AskFirstAsync<ListOffsetsResponse>(broker, question, ListOffsetsVersion).ConfigureAwait(false);
+        return reply?.Message.Topics is [{ Partitions: [{ ErrorCode: 0 } start] }] ? start.Offset : 0;
+    }
+}

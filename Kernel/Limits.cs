@@ -423,6 +423,12 @@ public static class Limits
     /// <summary>Deleted topics whose ids the control ledger remembers, so that it knows their mirrors on an old disk.</summary>
     public const int MaxLedgerDeletedTopics = 2_000;
 
+    /// <summary>Starts and elections of its leader that the control ledger remembers, so that it can be compared with a copy.</summary>
+    public const int MaxLedgerGenerations = 1_000;
+
+    /// <summary>Changes of access that each copy of the control ledger remembers, so that a restored ledger can repeat them.</summary>
+    public const int MaxLedgerAccessChanges = 5_000;
+
     /// <summary>Partitions in which one request of a tenant may abort a transaction. Kafka's tools name one.</summary>
     public const int MaxAbortedPartitions = 100;
 

@@ -37,17 +37,7 @@ internal sealed class LedgerAccess : IAsyncDisposable
 
         if (options.ControlNode is not { } control)
         {
-            var hasFollowers = options.Regions.Any(static region => region.Control?.Peers is not null);
-            var store = ControlStore.Open(folder, options.ControlName, clock, logger, options.HoldsFeatureLevel, hasFollowers);
-            try
-            {
-                return new(store, FederationSecret.ReadOrCreate(folder));
-            }
-            catch
-            {
-                store.Dispose();
-                throw;
-            }
+            return await OpenStoreAsync(folder, options, tls, clock, logger, cancel).ConfigureAwait(false);
         }
 
         var follower = LedgerFollower.Open(
@@ -75,6 +65,39 @@ internal sealed class LedgerAccess : IAsyncDisposable
     public static Uri? HttpOf(RegionOptions region, IFederationView ledger) =>
         region.Http?.Listener.LocalUrl
             ?? RegionAddresses.Of(ledger.Image).Where(known => known.Region == region.Region).Select(static known => known.HttpInside ?? known.Http).FirstOrDefault();
+
+    private static async Task<LedgerAccess> OpenStoreAsync(
+        string folder, FederationOptions options, MachineTls? tls, Clock clock, ILogger logger, CancellationToken cancel)
+    {
+        var hasFollowers = options.Regions.Any(static region => region.Control?.Peers is not null);
+        ControlStore Open() => ControlStore.Open(folder, options.ControlName, clock, logger, options.HoldsFeatureLevel, hasFollowers);
+        PeerChannel Connect(Uri address) => new(address, tls is null ? null : tls.Connect, new(options.MaxRoundTrip));
+
+        var store = Open();
+        try
+        {
+            var secret = FederationSecret.ReadOrCreate(folder);
+            var self = RegionNode.KeyOf(options.Regions[0].Region.Name, options.Node ?? "");
+            if (await NewerCopies.FindAsync(store.Image, secret, self, Connect, clock, cancel).ConfigureAwait(false) is { } copy)
+            {
+                var lacking = copy.Version - store.Image.Version;
+                store.Dispose();
+                var backup = new ControlBackup(ControlBackup.KnownFormat, options.ControlName, clock.WallMs, copy.Version, 0, secret, copy);
+                var before = ControlRecovery.Begin(folder, options.ControlName, address: null, backup, clock);
+                logger.LogWarning(
+                    "the control ledger lacked {Count} records, and continues with the copy of another control node. It was moved to {Folder}",
+                    lacking, before);
+                store = Open();
+            }
+
+            return new(store, secret);
+        }
+        catch
+        {
+            store.Dispose();
+            throw;
+        }
+    }
 
     private static async Task<LedgerAccess> OpenQuorumAsync(
         string folder, FederationOptions options, MachineTls? tls, AuditLog? audit, Clock clock, ILogger logger, CancellationToken cancel)

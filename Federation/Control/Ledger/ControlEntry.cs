@@ -50,6 +50,7 @@ internal static class ControlEntry
         ("sequencesNoted", typeof(FederationRecord.SequencesNoted)),
         ("recordsSkipped", typeof(FederationRecord.RecordsSkipped)),
         ("clusterLostData", typeof(FederationRecord.ClusterLostData)),
+        ("lostChanges", typeof(FederationRecord.LostChangesNoted)),
         ("removal", typeof(FederationRecord.OfRemoval)),
         ("bundleSet", typeof(FederationRecord.BundleSet)),
         ("cluster", typeof(FederationRecord.OfCluster)),
@@ -174,6 +175,7 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.SequencesNoted))]
 [JsonSerializable(typeof(FederationRecord.RecordsSkipped))]
 [JsonSerializable(typeof(FederationRecord.ClusterLostData))]
+[JsonSerializable(typeof(FederationRecord.LostChangesNoted))]
 [JsonSerializable(typeof(FederationRecord.OfRemoval))]
 [JsonSerializable(typeof(FederationRecord.BundleSet))]
 [JsonSerializable(typeof(FederationRecord.OfCluster))]

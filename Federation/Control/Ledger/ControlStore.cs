@@ -70,7 +70,11 @@ public sealed class ControlStore : IControlLedger, IDisposable
         Disk.CreateDirectory(folder);
         var log = Path.Combine(Path.GetFullPath(folder), ControlLog.Name);
         var moved = MovedLog.Read(log);
-        var ledger = new FederationLedger();
+        Host? host = null;
+        var ledger = new FederationLedger
+        {
+            Generation = Guid.NewGuid(), HasSafeDefaults = () => host?.Status.Level >= ControlCodec.SafeDefaults,
+        };
         if (!LedgerFolder.Exists(folder))
         {
             if (moved is not null)
@@ -86,7 +90,7 @@ public sealed class ControlStore : IControlLedger, IDisposable
         // `fed up` may name its regions in another order than before, so the id of the first start counts.
         var id = moved ?? QuorumOptions.IdOf(node);
         var options = new LedgerOptions { Folder = folder, Name = "control ledger", NodeId = id, Raft = raft };
-        var host = Host.Open(options, ledger, new ControlCodec(), NoPeers.Instance, clock, logger);
+        host = Host.Open(options, ledger, new ControlCodec(), NoPeers.Instance, clock, logger);
         try
         {
             if (host.Status.Voters.Count > 1)

@@ -3,6 +3,7 @@ using Consensus;
 using Federation.Control.Ledger;
 using Federation.Control.Quorum;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Federation.Core.Regions;
 using Grpc.Core;
 using Hosting;
@@ -118,8 +119,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         CommandReply reply;
         try
         {
-            var deadline = _clock.Provider.GetUtcNow().UtcDateTime + _channel.RoundTrip.Extend(CommandLimit);
-            reply = await _channel.Client.ExecuteAsync(PeerCodec.Write(command, _self.Region), deadline: deadline, cancellationToken: cancel).ConfigureAwait(false);
+            reply = await SendAsync(command, cancel).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
@@ -157,6 +157,13 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     /// <summary>The region's control node, unless it keeps the ledger. It has the id that it would have as the keeper.</summary>
     private IEnumerable<(int Id, string Endpoint)> Relays() => LedgerRelays.Of(_image, RegionNode.KeyOf(_self.Region, _self.Node), [])
         .Where(relay => relay.Value != _channel.Address).Select(relay => (QuorumOptions.IdOf(_self.Region), relay.Value.ToString()));
+
+    private async Task<CommandReply> SendAsync(FederationCommand command, CancellationToken cancel)
+    {
+        var deadline = _clock.Provider.GetUtcNow().UtcDateTime + _channel.RoundTrip.Extend(CommandLimit);
+        return await _channel.Client.ExecuteAsync(PeerCodec.Write(command, _self.Region), deadline: deadline, cancellationToken: cancel)
+            .ConfigureAwait(false);
+    }
 
     private async Task RunAsync()
     {
@@ -229,6 +236,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         try
         {
             FederationImage? published = null;
+            var needed = first.State;
             while (await Task.WhenAny(ended, changed.WaitAsync(CancellationToken.None)).ConfigureAwait(false) != ended)
             {
                 if (replica.Failed.IsCompleted)
@@ -238,8 +246,16 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
                 }
 
                 // A replica that is behind would take back changes that this process has served.
-                if (replica.Image is var image && image.Version >= first.State && !ReferenceEquals(image, published))
+                if (replica.Image is var image && image.Version >= needed && !ReferenceEquals(image, published))
                 {
+                    // This copy may be the only one that has some revocations. So it is replaced only when the ledger has them too.
+                    if (published is null && !_image.Generations.IsEmpty && LostChanges.Report(_image, image) is { } lost)
+                    {
+                        LogReplaced(_logger, _channel.Address.Authority, lost.Changes.Count);
+                        needed = Math.Max(image.Version + 1, (await SendAsync(lost, _stop.Token).ConfigureAwait(false)).State);
+                        continue;
+                    }
+
                     if (published is null)
                     {
                         StoredCopy.UseReplica(_folder, name);
@@ -264,11 +280,6 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     {
         // The secret is last: a process that has one starts with its copy.
         Secret ??= FederationSecret.Write(_folder, first.Secret.ToByteArray());
-        if (image.Version < _image.Version)
-        {
-            LogReplaced(_logger, _channel.Address.Authority);
-        }
-
         _image = image;
         if (_trouble is not null)
         {
@@ -300,8 +311,9 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Control} keeps the federation's ledger now, and this node follows it. This node's own ledger was moved to {Folder}")]
     private static partial void LogDemoted(ILogger logger, string control, string folder);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "this node's copy of the federation's ledger differs from the ledger at {Control} and is replaced")]
-    private static partial void LogReplaced(ILogger logger, string control);
+    [LoggerMessage(Level = LogLevel.Warning, Message = "the federation's ledger at {Control} lacks changes that this node's copy has. "
+        + "It repeats {Count} changes of access, and the other changes are lost")]
+    private static partial void LogReplaced(ILogger logger, string control, int count);
 
     /// <summary>Sends requests to a relay, or to the configured control node, whichever id and address its ledger has for it.</summary>
     private sealed class OnlyVoter(PeerChannel channel, Func<Uri, PeerChannel> connect, Guid quorum) : ILedgerPeers, IDisposable

@@ -86,6 +86,9 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         }
     }
 
+    public override Task ReadCopy(CopyRequest request, IServerStreamWriter<GroupsPart> responseStream, ServerCallContext context) =>
+        NewerCopies.AnswerAsync(request, options.Ledger.Image, options.Secret, responseStream, context.CancellationToken);
+
     public override async Task<CommandReply> Execute(CommandRequest request, ServerCallContext context)
     {
         try

@@ -19,7 +19,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The level of release d0d43aa.</summary>
     public int OldestLevel => 16;
 
-    public int LevelOf(FederationRecord record) => record.NeedsSafeDefaults ? SafeDefaults : 1;
+    public int LevelOf(FederationRecord record) => record.NeedsSafeDefaults || record.Begins is not null ? SafeDefaults : 1;
 
     public void WriteRecord(IBufferWriter<byte> to, FederationRecord record) => to.Write(ControlEntry.Encode(record));
 

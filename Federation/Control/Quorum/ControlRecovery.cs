@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Hosting;
 using Hosting.Durability;
 using Hosting.Ledgers;
@@ -27,6 +28,9 @@ public sealed record ControlBackup(int Format, string Node, long TakenMs, long E
 /// </summary>
 public static class ControlRecovery
 {
+    /// <summary>With this, operators rename the control folders of a quorum that was replaced.</summary>
+    public const string OldSuffix = "-old";
+
     /// <summary>Reads the ledger in a control folder, which may be in use. Throws <see cref="InvalidDataException"/> when there is none or it is damaged.</summary>
     public static ControlBackup Read(string folder, string node, Clock clock)
     {
@@ -71,20 +75,50 @@ public static class ControlRecovery
 
     /// <summary>
     /// Starts a new quorum in a control folder, with this node as its only voter. Moves the old content of the folder to a folder beside it and returns that
-    /// path; null if there was no content. No process may use the folder.
+    /// path; null if there was no content. No process may use the folder. If it has a newer ledger, the operator returns to the backup on
+    /// purpose. Then the revocations stay, and a new generation keeps the node from taking newer copies over.
     /// </summary>
     /// <param name="address">The node's address for other control nodes; null if it is the only one.</param>
     public static string? Begin(string folder, string node, Uri? address, ControlBackup backup, Clock clock)
     {
-        var before = Empty(folder, clock);
-        FederationSecret.Write(folder, backup.Secret);
-        var ledger = new FederationLedger();
+        var ledger = new FederationLedger { Generation = Guid.NewGuid() };
         ledger.Return(RepairRules.AfterRestore(backup.Image));
-        var options = new LedgerOptions { Folder = folder, Name = "control ledger", NodeId = QuorumOptions.IdOf(node), Endpoint = address?.ToString() ?? "" };
+        if (ReadIfAny(folder, backup.Secret, clock) is { } replaced && LostChanges.Report(replaced, ledger.Image) is { } lost)
+        {
+            ledger.Decide(lost, clock.Now).Records.ToList().ForEach(ledger.Apply);
+        }
+
+        // The folder keeps its ledger until the next one is complete.
+        var next = $"{folder}-next";
+        if (Directory.Exists(next))
+        {
+            Directory.Delete(next, recursive: true);
+        }
+
+        Disk.CreateDirectory(next);
+        FederationSecret.Write(next, backup.Secret);
+        var options = new LedgerOptions { Folder = next, Name = "control ledger", NodeId = QuorumOptions.IdOf(node), Endpoint = address?.ToString() ?? "" };
         LedgerHost<FederationCommand, FederationRecord, FederationReply, FederationImage>.Open(options, ledger, new ControlCodec(), NoPeers.Instance, clock, NullLogger.Instance)
             .Dispose();
-        File.WriteAllBytes(Path.Combine(folder, ControlLog.Name), MovedLog.Of(options.NodeId));
+        File.WriteAllBytes(Path.Combine(next, ControlLog.Name), MovedLog.Of(options.NodeId));
+        var before = Empty(folder, clock);
+        Directory.Delete(folder);
+        Directory.Move(next, folder);
+        Disk.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(folder))!);
         return before;
+    }
+
+    /// <summary>The ledger in a folder; null if it has none of this federation, or if that is damaged.</summary>
+    internal static FederationImage? ReadIfAny(string folder, byte[] secret, Clock clock)
+    {
+        try
+        {
+            return Directory.Exists(folder) && Read(folder, "", clock) is var copy && copy.Secret.SequenceEqual(secret) ? copy.Image : null;
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            return null;
+        }
     }
 
     /// <summary>
@@ -114,6 +148,13 @@ public static class ControlRecovery
         if (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any())
         {
             before = $"{folder}-before-{DateTimeOffset.FromUnixTimeMilliseconds(clock.WallMs).ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture)}";
+
+            // A control node may take a newer copy over in the same second in which it was restored.
+            while (Directory.Exists(before))
+            {
+                before += "-again";
+            }
+
             Directory.Move(folder, before);
         }
 

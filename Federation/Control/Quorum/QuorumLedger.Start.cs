@@ -2,6 +2,7 @@ using Consensus;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Federation.Core.Regions;
 using Google.Protobuf;
 using Grpc.Core;
@@ -39,7 +40,7 @@ public sealed partial class QuorumLedger
     {
         var joined = _hadReplica ? default(Guid?) : await JoinAsync(cancel).ConfigureAwait(false);
         var forms = !_hadReplica && joined is null;
-        var first = new FederationLedger();
+        var first = new FederationLedger { Generation = Guid.NewGuid(), HasSafeDefaults = () => HasSafeDefaults };
         if (forms)
         {
             first.Return(ReadCopy());
@@ -81,6 +82,19 @@ public sealed partial class QuorumLedger
         }
 
         _keepingVoters.Start(KeepVotersAsync);
+        _reportingOldCopy.Start(ReportOldCopyAsync);
+    }
+
+    /// <summary>Gives a recovered ledger the revocations in this node's replica of the former quorum, which an operator has renamed.</summary>
+    private async Task<TimeSpan> ReportOldCopyAsync(CancellationToken cancel)
+    {
+        if (ControlRecovery.ReadIfAny(_options.Folder + ControlRecovery.OldSuffix, Secret!, _clock) is { } copy
+            && LostChanges.Report(copy, Image) is { } lost)
+        {
+            await ExecuteAsync(lost, cancel).ConfigureAwait(false);
+        }
+
+        return Timeout.InfiniteTimeSpan;
     }
 
     private static IEnumerable<(int Id, string Endpoint)> Endpoints(IEnumerable<KeyValuePair<string, Uri>> nodes) =>

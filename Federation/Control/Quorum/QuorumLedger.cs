@@ -27,6 +27,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private volatile Host? _host;
     private readonly BackgroundLoop _keepingVoters;
+    private readonly BackgroundLoop _reportingOldCopy;
     private readonly bool _hadReplica;
 
     /// <summary>
@@ -36,6 +37,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     {
         (_options, _clock, _logger, _peers) = (options, clock, logger, new QuorumPeers(options, logger));
         _keepingVoters = new("keeping the configured nodes voters of the control quorum", CheckDelay, clock, logger);
+        _reportingOldCopy = new("repeating the revocations of the former control ledger", CheckDelay, clock, logger);
         Disk.CreateDirectory(options.Folder);
         _hadReplica = LedgerFolder.Exists(options.Folder);
         Secret = FederationSecret.Read(options.Folder);
@@ -132,6 +134,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _keepingVoters.DisposeAsync().ConfigureAwait(false);
+        await _reportingOldCopy.DisposeAsync().ConfigureAwait(false);
         _host?.Dispose();
         _peers.Dispose();
     }

@@ -110,7 +110,8 @@ internal sealed class QuorumService(QuorumLedger ledger) : ControlQuorum.Control
         {
             throw new RpcException(new(
                 StatusCode.PermissionDenied,
-                "this federation's control ledger was recovered or created again, and the sender still has the old one: move the sender's control folder away and start it again"));
+                "this federation's control ledger was recovered or created again, and the sender still has the old one: "
+                + $"move the sender's control folder away, to control{ControlRecovery.OldSuffix}, and start it again"));
         }
     }
 }

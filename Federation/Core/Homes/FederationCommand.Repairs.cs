@@ -23,6 +23,12 @@ public abstract partial record FederationCommand
         public bool IsBeforeStart { get; init; }
     }
 
+    /// <summary>A copy of the ledger has changes that the ledger has lost. Ignored if the ledger knows them.</summary>
+    /// <param name="Changes">The last one for each subject.</param>
+    public sealed record NoteLostChanges(
+        Recovery.LedgerHistory History, IReadOnlyList<Recovery.AccessChange> Changes, IReadOnlyList<SignOn.EndedSession> Sessions)
+        : FederationCommand;
+
     /// <summary>A mirror has other records than the home. It keeps them as a fork, and then follows the home again.</summary>
     /// <param name="FencingEpoch">The topic's when this was found. A command about an earlier one is ignored.</param>
     /// <param name="Partitions">How many the mirror has.</param>

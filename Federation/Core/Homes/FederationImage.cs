@@ -15,6 +15,15 @@ public sealed record FederationImage
     /// <summary>How many records led here.</summary>
     public long Version { get; init; }
 
+    /// <summary>See <see cref="Recovery.LedgerHistory"/>.</summary>
+    public ImmutableArray<Recovery.LedgerStamp> Generations { get; init; } = [];
+
+    /// <summary>How far the generations went that this ledger has lost, as copies have reported. See <see cref="Recovery.LostChanges"/>.</summary>
+    public ImmutableArray<Recovery.LedgerStamp> LostGenerations { get; init; } = [];
+
+    /// <summary>The last changes that may have taken access away, oldest first.</summary>
+    public ImmutableArray<Recovery.AccessChange> AccessChanges { get; init; } = [];
+
     /// <summary>The regions that take part, with their slots. A slot is the high part of a region's producer ids.</summary>
     public ImmutableSortedDictionary<string, int> Regions { get; init; } = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 

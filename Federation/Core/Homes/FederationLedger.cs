@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Federation.Core.Bundles;
 using Federation.Core.Clusters;
 using Federation.Core.Grants;
+using Federation.Core.Recovery;
 using Federation.Core.Regions;
 using Federation.Core.Removal;
 using Federation.Core.Tenancy;
@@ -22,6 +23,12 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 {
     /// <summary>Everything applied so far.</summary>
     public FederationImage Image { get; private set; } = FederationImage.Empty;
+
+    /// <summary>The generation that this ledger begins with its first decision; zero for none. See <see cref="LedgerHistory"/>.</summary>
+    internal Guid Generation { get; init; }
+
+    /// <summary>Whether the log's feature level allows generations.</summary>
+    internal Func<bool> HasSafeDefaults { get; init; } = static () => true;
 
     /// <summary>Continues from an image.</summary>
     public void Return(FederationImage image) => Image = image;
@@ -45,6 +52,15 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     /// <summary>Decides a command. Never changes anything.</summary>
     public Decision<FederationRecord, FederationReply> Decide(FederationCommand command, Now now)
+    {
+        var decision = DecideRecords(command, now);
+        var begins = decision.Records.Count > 0 && Generation != Guid.Empty && Generation != LedgerHistory.Of(Image).Last().Generation;
+        return begins && HasSafeDefaults()
+            ? decision with { Records = [decision.Records[0] with { Begins = Generation }, .. decision.Records.Skip(1)] }
+            : decision;
+    }
+
+    private Decision<FederationRecord, FederationReply> DecideRecords(FederationCommand command, Now now)
     {
         if (command is FederationCommand.OfMove { SeenTopicId: { } seen } move
             && Image.Topics.TryGetValue(QualifiedName.Of(move.Tenant, move.Name), out var named) && named.HomeId != seen)
@@ -92,6 +108,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.NoteSequences note => ApacheKafka.SequenceRules.Decide(Image, note, now),
         FederationCommand.NoteSharedCopy note => SharedCopyRules.Decide(Image, note),
         FederationCommand.OfTenantMove move => TenantMoveRules.Decide(Image, move, now),
+        FederationCommand.NoteLostChanges note => LostChanges.Decide(Image, note),
         FederationCommand.JoinRegion join => Join(join),
         FederationCommand.CreateTopic create => Create(create, now),
         FederationCommand.NoteHome home => Note(home),
@@ -149,13 +166,16 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     /// <summary>Applies a record of the log. Never refuses; what is outdated changes nothing but the version.</summary>
     public void Apply(FederationRecord record)
     {
-        var image = GrantRules.Before(Image, record) with
+        var image = Image with
         {
             Version = Image.Version + 1,
             CompletedCommands = record.Completes is { } command ? CompletedCommand.Add(Image.CompletedCommands, command) : Image.CompletedCommands,
         };
+        image = record.Begins is { } generation ? LedgerHistory.Begin(image, generation) : image;
+        image = GrantRules.Before(AccessChange.Remember(image, record), record);
         Image = record switch
         {
+            FederationRecord.LostChangesNoted noted => LostChanges.Apply(image, noted),
             FederationRecord.RegionJoined joined => RegionRemovalRules.Apply(image, joined),
             FederationRecord.RegionRemoved removed => RegionRemovalRules.Apply(image, removed),
             FederationRecord.RegionAllowed allowed => RegionRemovalRules.Apply(image, allowed),

@@ -12,6 +12,9 @@ public abstract partial record FederationRecord
     /// <summary>The command that this record completes; null if the command has no id or more records follow.</summary>
     public CompletedCommand? Completes { get; init; }
 
+    /// <summary>The generation that begins with this record; null for none. See <see cref="Recovery.LedgerHistory"/>.</summary>
+    public Guid? Begins { get; init; }
+
     /// <summary>Whether a process of release d0d43aa would refuse or misread this record. It only decides the feature level, and is not stored.</summary>
     internal virtual bool NeedsSafeDefaults => false;
 
@@ -20,6 +23,14 @@ public abstract partial record FederationRecord
 
     /// <summary>A cluster lacks records that it has had, and continues in another incarnation.</summary>
     public sealed record ClusterLostData(string Cluster, string Region, int Incarnation) : FederationRecord;
+
+    /// <summary>The ledger has lost some generations, up to these stamps. It repeats their changes of access, and ends these sessions.</summary>
+    public sealed record LostChangesNoted(
+        IReadOnlyList<Recovery.LedgerStamp> Ends, IReadOnlyList<Recovery.AccessChange> Changes, IReadOnlyList<SignOn.EndedSession> Sessions)
+        : FederationRecord
+    {
+        internal override bool NeedsSafeDefaults => true;
+    }
 
     /// <summary>A federated topic exists. It replaces a topic with the same name.</summary>
     public sealed record TopicCreated(

@@ -33,6 +33,15 @@ public static class RepairRules
         SignIns = image.SignIns.Clear(),
     });
 
+    /// <summary>The part of <see cref="AfterRestore(FederationImage)"/> for a ledger that learns of its rollback while it runs.</summary>
+    internal static FederationImage AfterRollback(FederationImage image)
+    {
+        static ImmutableSortedDictionary<string, FederatedTopic> Reserve(ImmutableSortedDictionary<string, FederatedTopic> topics) =>
+            topics.SetItems(AfterRestore(topics).Where(topic => topics[topic.Key].ReservedEpoch == 0));
+
+        return image with { Topics = Reserve(image.Topics), Leaving = Reserve(image.Leaving), SignIns = image.SignIns.Clear() };
+    }
+
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>
     /// <param name="region">The region that checks.</param>
     /// <param name="own">Its replica; null if its cluster lacks the topic.</param>

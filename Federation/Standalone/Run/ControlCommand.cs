@@ -137,7 +137,8 @@ internal static class ControlCommand
 
         foreach (var (name, _) in others)
         {
-            Console.Out.WriteLine($"On {name}: stop the node, move the folder `control` out of its data folder, and start the node again. It then joins the new quorum.");
+            Console.Out.WriteLine($"On {name}: stop the node, rename the folder `control` in its data folder to "
+                + $"`control{ControlRecovery.OldSuffix}`, and start the node again. It then joins the new quorum.");
         }
 
         Console.Out.WriteLine("Do the same with all other processes of the regions, such as gateways and brokers on machines of their own.");
@@ -162,8 +163,8 @@ internal static class ControlCommand
 
         var before = ControlRecovery.Begin(folder, NodeOf(options), address: null, backup, Clock.System);
         Console.Out.WriteLine($"The control ledger is restored: {Describe(backup)}.");
-        Console.Out.WriteLine("Later changes are lost. Another process of the federation may have a newer copy, but only until this node starts: save it there with "
-            + "`fed control backup` first, and restore that one.");
+        Console.Out.WriteLine("Start the other control nodes before this one. Unless you have replaced a newer ledger here, it then takes "
+            + "the newest copy that they have. Otherwise later changes are lost, except revocations.");
         if (before is not null)
         {
             Console.Out.WriteLine($"The previous folder was renamed to {before}.");

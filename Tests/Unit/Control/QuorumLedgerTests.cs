@@ -229,6 +229,26 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_node_that_joins_a_restored_quorum_brings_the_revocations_of_its_old_folder()
+    {
+        await FormAsync("eu", "us", "ap");
+        var ledger = _nodes["eu"].Ledger;
+        await ledger.ExecuteAsync(new FederationCommand.CreateTenant("acme", [], null));
+        var backup = new ControlBackup(ControlBackup.KnownFormat, "eu", 0, 0, 0, ledger.Secret!, ledger.Image);
+        await ledger.ExecuteAsync(new FederationCommand.DeleteTenant("acme"));
+        foreach (var name in new[] { "eu", "us", "ap" })
+        {
+            await StopAsync(name);
+        }
+
+        Directory.Delete(Path.Combine(_folder, "ap"), recursive: true);
+        ControlRecovery.Begin(Path.Combine(_folder, "ap"), "ap", _voters[2].Value, backup, Clock.System);
+        Directory.Move(Path.Combine(_folder, "eu"), Path.Combine(_folder, "eu-old"));
+        await Task.WhenAll(StartAsync("ap"), StartAsync("eu"));
+        await Wait.UntilAsync(() => _nodes["ap"].Ledger.Image.Tenants.Find("acme")!.WhyRefused(new("eu")) is not null);
+    }
+
+    [Fact]
     public async Task Two_regions_with_a_witness_outlive_the_loss_of_one()
     {
         var port = Ports.Free();

@@ -68,7 +68,8 @@ public sealed class HidingClusterTests : IAsyncDisposable
         Assert.Equal("true", settings[0].Entries["remote.storage.enable"].Value);
         Assert.Equal(
             ["__remote_log_metadata 1", "canary 1", "later 3", "orders 1", "tiered 1"],
-            admin.GetMetadata(Wait.Limit).Topics.Select(static one => $"{one.Topic} {one.Partitions.Count}").Order(StringComparer.Ordinal));
+            admin.GetMetadata(Wait.Limit).Topics.Where(static one => one.Topic != "__federation_stamps")
+                .Select(static one => $"{one.Topic} {one.Partitions.Count}").Order(StringComparer.Ordinal));
         Assert.DoesNotContain("InvalidRequest", await File.ReadAllTextAsync(Path.Combine(_folder, "1.log")), StringComparison.Ordinal);
     }
 

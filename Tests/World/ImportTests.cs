@@ -152,7 +152,8 @@ public sealed partial class ImportTests : IAsyncDisposable
     /// <summary>The cluster's topics with their ids, settings and offsets, its groups with their offsets, and its ACLs, quotas and users.</summary>
     private static async Task<string[]> DescribeAsync(IAdminClient admin, ClusterClient kafka)
     {
-        var topics = (await kafka.MetadataAsync(null, default)).Topics.FindAll(static topic => !topic.IsInternal);
+        var topics = (await kafka.MetadataAsync(null, default)).Topics
+            .FindAll(static topic => !topic.IsInternal && topic.Name != "__federation_stamps");
         var settings = await admin.DescribeConfigsAsync(topics.Select(static topic => new ConfigResource { Type = ResourceType.Topic, Name = topic.Name }));
         var offsets = await Task.WhenAll(((OffsetSpec[])[OffsetSpec.Earliest(), OffsetSpec.Latest()]).Select(
             spec => admin.ListOffsetsAsync(topics.Select(topic => new TopicPartitionOffsetSpec { TopicPartition = new(topic.Name, 0), OffsetSpec = spec }))));

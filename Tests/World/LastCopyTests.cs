@@ -85,6 +85,55 @@ public sealed class LastCopyTests
         }
     }
 
+    /// <summary>The old disk has a retention that deletes all records as soon as Kafka starts.</summary>
+    [Fact(Explicit = true)]
+    public async Task An_old_retention_of_Apache_Kafka_deletes_nothing_in_other_regions()
+    {
+        await using var kafka = new KafkaBroker { MoreSettings = ["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=200"] };
+        await kafka.StartAsync();
+        var us = new RegionPlan("us", $"gateway {RegionPlan.Services}") { Cluster = kafka.Bootstrap };
+        await using var federation = new TestFederation(RegionPlan.Single("eu"), us) { HasTls = false };
+        federation["eu"][1].Settings["broker.properties.log.retention.check.interval.ms"] = 200;
+        await federation.StartAsync();
+        var (inEu, inUs) = (new ClientConfig { BootstrapServers = federation.Gateway("eu") }, new ClientConfig { BootstrapServers = kafka.Bootstrap });
+        await FedAsync(federation, $"topic create history --home us --mirror eu -p 1 --config {Retention}=1h");
+        await WriteAsync(inUs, "demo.local", 1);
+
+        // The records are an hour old between the snapshot and the rollback.
+        var expiry = DateTime.UtcNow.AddSeconds(20);
+        using (var producer = Producer(inUs))
+        {
+            await producer.ProduceAsync("demo.history", new() { Value = "record", Timestamp = new(expiry.AddHours(-1)) });
+        }
+
+        await UntilEndAsync(federation["eu"].Brokers, "demo.history", 1);
+        await kafka.SaveDiskAsync();
+        await FedAsync(federation, $"topic alter history --config {Retention}=-1");
+        var stamps = Count(inUs, "__federation_stamps");
+        await Wait.UntilAsync(async () =>
+        {
+            await WriteAsync(inUs, "demo.history", 1, ageDays: 1);
+            return Count(inUs, "__federation_stamps") > stamps + 1 && DateTime.UtcNow > expiry;
+        }, () => federation.Output);
+        var written = Count(inUs, "demo.history");
+        await UntilEndAsync(federation["eu"].Brokers, "demo.history", written);
+        await kafka.KillAsync();
+        await kafka.RestoreDiskAsync();
+        await kafka.StartAsync();
+
+        var status = "";
+        await Wait.UntilAsync(
+            async () => (status = (await TryAsync(federation, "status")).Text).Contains("demo.local may lack", StringComparison.Ordinal),
+            () => $"{status}\n{federation.Output}");
+        Assert.Matches("demo.history may lack records .* its disks are from .* until at least", status);
+        await FedAsync(federation, "moves close local --region us");
+        await WriteAsync(inEu, "history", 1);
+        await UntilEndAsync(federation["eu"].Brokers, "demo.history", written + 1);
+        using var consumer = Consumer(inUs);
+        Assert.NotEqual(0, consumer.QueryWatermarkOffsets(new("demo.history", 0), Limit).Low.Value);
+        Assert.Equal(written + 1, Count(inEu, "history"));
+    }
+
     [Fact(Explicit = true)]
     public async Task A_mirror_on_Apache_Kafka_keeps_the_history_and_one_that_has_lost_it_does_not_become_the_home()
     {

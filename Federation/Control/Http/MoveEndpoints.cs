@@ -162,8 +162,12 @@ internal static class MoveEndpoints
     private static async Task<IResult> CloseLossAsync(
         ControlNode control, Caller caller, string tenant, string topic, string region, CancellationToken cancel)
     {
-        await control.Finder.CheckFederatedAsync(tenant, topic, "loss report", cancel).ConfigureAwait(false);
         var moves = control.Moves;
+        if (!moves.HasLocalLoss(tenant, topic, region))
+        {
+            await control.Finder.CheckFederatedAsync(tenant, topic, "loss report", cancel).ConfigureAwait(false);
+        }
+
         var reply = await moves.CloseLossAsync(tenant, topic, region, caller.Operator.Name, cancel).ConfigureAwait(false);
         return reply.Error == Core.Homes.FederationError.None
             ? Results.Json(new MoveList([.. moves.List(tenant).Where(m => m.Topic == topic)]), MoveJson.Default.MoveList)

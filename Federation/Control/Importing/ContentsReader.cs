@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Control.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
+using Federation.Core.Recovery;
 using Federation.Core.Tenancy.Acls;
 using Hosting;
 using Kernel.Ids;
@@ -70,7 +71,7 @@ internal sealed class ContentsReader
             Excluded = names.Excluded,
             Topics =
             [
-                .. metadata.Topics.Where(static topic => topic is { IsInternal: false, Name: not null }).Select(topic =>
+                .. metadata.Topics.Where(static topic => topic is { IsInternal: false, Name: not (null or ClusterStamp.Topic) }).Select(topic =>
                     new ListedTopic(topic.Name!, topic.Partitions.Count, names.TopicToFederation(topic.Name!) != QualifiedName.Of(names.Tenant, topic.Name!))),
             ],
             Groups = [.. groups.SelectMany(static some => some).Select(group => new ListedGroup(group, names.GroupToFederation(group) != QualifiedName.Of(names.Tenant, group)))],

@@ -51,6 +51,8 @@ internal static class ControlEntry
         ("recordsSkipped", typeof(FederationRecord.RecordsSkipped)),
         ("clusterLostData", typeof(FederationRecord.ClusterLostData)),
         ("lostChanges", typeof(FederationRecord.LostChangesNoted)),
+        ("stamp", typeof(FederationRecord.StampNoted)),
+        ("localLosses", typeof(FederationRecord.LocalLossesNoted)),
         ("removal", typeof(FederationRecord.OfRemoval)),
         ("bundleSet", typeof(FederationRecord.BundleSet)),
         ("cluster", typeof(FederationRecord.OfCluster)),
@@ -176,6 +178,8 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.RecordsSkipped))]
 [JsonSerializable(typeof(FederationRecord.ClusterLostData))]
 [JsonSerializable(typeof(FederationRecord.LostChangesNoted))]
+[JsonSerializable(typeof(FederationRecord.StampNoted))]
+[JsonSerializable(typeof(FederationRecord.LocalLossesNoted))]
 [JsonSerializable(typeof(FederationRecord.OfRemoval))]
 [JsonSerializable(typeof(FederationRecord.BundleSet))]
 [JsonSerializable(typeof(FederationRecord.OfCluster))]

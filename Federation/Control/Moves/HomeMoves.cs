@@ -38,6 +38,10 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         return withAccepted ? AcceptedLossList.AddTo(moves, all) : [.. moves];
     }
 
+    /// <summary>Whether a topic that is not federated has an open loss report about a region.</summary>
+    internal bool HasLocalLoss(string tenant, string name, string region) =>
+        Core.Recovery.StampRules.HasLocalLoss(ledger.Image, tenant, name, region);
+
     /// <summary>Starts the moves in the body and waits for them. Returns an error and no moves if the request as a whole is invalid.</summary>
     public async Task<(FederationError Error, string? Message, MoveResource[] Moves)> MoveAsync(MoveBody body, CancellationToken cancel)
     {
@@ -325,7 +329,8 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             Unknown = ((mayHaveHadMore ? Unheard(evidence?.Gateways) : null) ?? []).Concat(Aborted(report)).ToArray() is { Length: > 0 } unknown ? unknown : null,
             SilentMs = report.Evidence is LossEvidence.Heartbeat or LossEvidence.None ? evidence?.SilentMs : null,
             Fork = report.Fork is { } fork ? ForkRules.KeyOf(topic, fork) : null,
-            Reason = report is { Loss: Loss.Kept or Loss.Reconciled, Fork.InTopic: not null } ? $"{report.Fork.Region} follows again after `fed moves discard`" : null,
+            Reason = report is { Loss: Loss.Kept or Loss.Reconciled, Fork.InTopic: not null } ? $"{report.Fork.Region} follows again after `fed moves discard`"
+                : report is { IsOpen: true, Rollback: { } rollback } ? $"{report.Home!.Region} has lost data: {rollback.Describe()}" : null,
         };
     }
 

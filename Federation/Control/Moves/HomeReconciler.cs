@@ -26,7 +26,7 @@ public sealed class HomeReconciler : IAsyncDisposable
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls) { MaxSmallCalls = RegionDriver.MaxCommands };
         _tasks = new(machine, compares: peerOf is not null);
-        _ = new ReplicaChecks(machine, _tasks);
+        _ = new ReplicaChecks(machine, _tasks, cluster.HasStamps);
         ReturnedMirrors.Start(machine);
         _ = new BundleUpkeep(machine);
         _deletions = new(machine);

@@ -12,6 +12,9 @@ namespace Federation.Control.Moves;
 /// </summary>
 public interface IHomeCluster
 {
+    /// <summary>Whether it gets <see cref="Core.Recovery.ClusterStamp"/>s.</summary>
+    bool HasStamps => false;
+
     /// <summary>Which brokers the cluster has. For Apache Kafka, <see cref="Core.ApacheKafka.KafkaHomes"/> replaces most of the other calls.</summary>
     Task<ClusterKind> KindAsync(CancellationToken cancel) => Task.FromResult(ClusterKind.Federation);
 

@@ -8,6 +8,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.ClusterCalls;
 using Federation.Core.LogCopies;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Federation.Core.RegionControl;
 using Federation.Core.Verification;
 using Hosting;
@@ -27,6 +28,7 @@ public sealed class KafkaHomeCluster : IHomeCluster
     private readonly ClusterConnector _connector;
     private readonly KindProbe _kind;
     private readonly CallBatches _batches;
+    private readonly Guid _run = Guid.NewGuid();
 
     /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
     public KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOnlyMemory<byte> secret = default)
@@ -48,6 +50,11 @@ public sealed class KafkaHomeCluster : IHomeCluster
 
     /// <summary>Reads other regions' logs over their links; null if this process has no link.</summary>
     internal Func<LinkRead, CancellationToken, Task<byte[]?>>? Link { get; init; }
+
+    public bool HasStamps { get; init; }
+
+    /// <inheritdoc cref="StampCall.ListTopics"/>
+    internal Func<long?, CancellationToken, Task<IReadOnlyList<string>>> ListUnmirrored { get; init; } = null!;
 
     public Task<ClusterKind> KindAsync(CancellationToken cancel) => _kind.AskAsync(cancel);
 
@@ -115,10 +122,16 @@ public sealed class KafkaHomeCluster : IHomeCluster
     public Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) =>
         RunAsync<AppendAnswer>((machine, result) => ReplicaChanges.Append(machine, append, result), cancel);
 
-    public Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => bundleCall is LinkRead
-        ? SendAsync(bundleCall, cancel)
-        : GroupCalls.Serves(bundleCall) ? _connector.UseAsync(calls => new GroupCalls(calls).CarryOutAsync(bundleCall, cancel))
-        : _connector.UseAsync(calls => new BundleCluster(calls, _secret, cancel).CarryOutAsync(bundleCall));
+    public async Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => bundleCall switch
+    {
+        LinkRead => await SendAsync(bundleCall, cancel).ConfigureAwait(false),
+        StampCall.Append => await _connector.UseAsync(calls => StampLog.AppendAsync(calls, _run, _clock.WallMs, cancel)).ConfigureAwait(false),
+        StampCall.Read read => await _connector.UseAsync(calls => StampLog.ReadAsync(calls, read.Offset, cancel)).ConfigureAwait(false),
+        StampCall.ListTopics list => await ListUnmirrored(list.SinceMs, cancel).ConfigureAwait(false),
+        _ when GroupCalls.Serves(bundleCall) =>
+            await _connector.UseAsync(calls => new GroupCalls(calls).CarryOutAsync(bundleCall, cancel)).ConfigureAwait(false),
+        _ => await _connector.UseAsync(calls => new BundleCluster(calls, _secret, cancel).CarryOutAsync(bundleCall)).ConfigureAwait(false),
+    };
 
     public Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) =>
         RunAsync<string?>((machine, result) => ReplicaChanges.KeepFork(machine, topic, fork, result), cancel);

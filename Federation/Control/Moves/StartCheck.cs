@@ -48,7 +48,7 @@ public sealed class StartCheck : IAsyncDisposable
         IControlLedger whole)
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
-        _checks = new(machine, ledger.Image);
+        _checks = new(machine, ledger.Image, cluster.HasStamps);
         _ends = new(machine, ledger.Image, _checks.IsHeld);
         _groups = new(machine, ledger.Image, _checks.IsHeld, hasEmptyDisk, () => whole.Image);
         var effects = new RegionEffects(ledger, clock)

@@ -1,6 +1,8 @@
+using Federation.Clusters;
 using Federation.Control.Clusters;
 using Federation.Core.ClusterCalls;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Kernel.Ids;
 using Note = (Federation.Core.Homes.FederatedTopic Topic, Federation.Core.Homes.FederationCommand.NoteSettings Command);
 
@@ -19,6 +21,11 @@ internal sealed class SettingsNotes(RegionId region, IFederationView ledger, Clu
             .Select(Note (topic) => (topic, SettingsRules.Note(topic, settings[topic.ClusterName]))).ToList();
         var replicas = await ReadReplicasAsync(notes.FindAll(static note => !note.Topic.Mirrors.IsEmpty), areNews, cancel)
             .ConfigureAwait(false);
+        if (notes.Exists(note => note.Topic.IsOnKafka(region) && SettingsRules.IsNews(note.Topic, note.Command)))
+        {
+            await RequireStampsAsync(image, cancel).ConfigureAwait(false);
+        }
+
         var byId = replicas.ToDictionary(static replica => replica.TopicId);
         return
         [
@@ -29,6 +36,16 @@ internal sealed class SettingsNotes(RegionId region, IFederationView ledger, Clu
                where own?.Source != region.Name
                select (note.Topic, note.Command with { Version = SettingsVersion.Of(image, note.Topic, own) }),
         ];
+    }
+
+    /// <summary>Apache Kafka does not wait for a check of its disks.</summary>
+    private async Task RequireStampsAsync(FederationImage image, CancellationToken cancel)
+    {
+        var client = cluster.Open();
+        await using (client.ConfigureAwait(false))
+        {
+            await StampLog.RequireAsync(client, image.StampsOf(image.ViewedCluster(region)).Stamps, cancel).ConfigureAwait(false);
+        }
     }
 
     private async Task<IEnumerable<ReplicaState>> ReadReplicasAsync(List<Note> notes, bool areNews, CancellationToken cancel)

@@ -34,6 +34,7 @@ public sealed class ClusterImages
         Version = before.Version, CompletedCommands = before.CompletedCommands, Events = before.Events, Leases = before.Leases, LastUses = before.LastUses,
         Onboardings = before.Onboardings, SignIns = before.SignIns, KeyFingerprints = before.KeyFingerprints,
         EndedSessions = before.EndedSessions, Generations = before.Generations, AccessChanges = before.AccessChanges,
+        ClusterStamps = before.ClusterStamps,
     };
 
     /// <summary>A cluster's image. That of a region's only cluster is the whole image. A cluster that is no member has no tenants.</summary>

@@ -63,6 +63,13 @@ public static class ClusterRules
     {
         var cluster = Stored(image, record.Cluster, record.Region);
         var fresh = new FederatedCluster(record.Cluster, new(record.Region), cluster.Incarnation);
+
+        // Other brokers may get the name of a removed cluster, and a released one is no longer written to.
+        if (record is FederationRecord.ClusterStateChanged { State: ClusterState.Removed } or FederationRecord.ClusterReleased)
+        {
+            image = image with { ClusterStamps = image.ClusterStamps.Remove(record.Cluster) };
+        }
+
         return record switch
         {
             FederationRecord.ClusterReserved reserved => With(image, fresh with { State = ClusterState.Reserved, Kind = ClusterKind.Federation, Slot = reserved.Slot }),

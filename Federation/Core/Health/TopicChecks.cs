@@ -1,6 +1,7 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Kernel.Ids;
 using static Federation.Core.Health.Phrases;
 
@@ -22,6 +23,7 @@ public static class TopicChecks
             .Select(fork => ForkWaiting(topic, image.BundleOf(topic), image.CutBundleOf(topic) is not null, fork))),
         .. image.Topics.Values.SelectMany(static topic => topic.Cuts.Select(cut => topic.ForkInPlace(cut.Region)).OfType<TopicFork>().Select(fork => NotFollowing(topic, fork))),
         .. image.Topics.Values.SelectMany(topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(image, topic, report))),
+        .. image.Tenants.Tenants.Values.SelectMany(static account => account.LocalLosses.Select(loss => LossOpen(account.Id, loss))),
         .. AutomaticFailovers(image),
     ];
 
@@ -119,6 +121,15 @@ public static class TopicChecks
     {
         var (region, hasReturned) = (report.Home!.Region, report.Evidence == LossEvidence.Return);
         var close = $"`fed moves close {Arguments(topic)} --region {region}`";
+        if (report.Rollback is { } rollback)
+        {
+            var finding = LossOpen(topic.ClusterName, region, rollback, close);
+            return topic.Home != region || topic.Mirrors.IsEmpty || !topic.HasDoubtfulStart() ? finding : finding with
+            {
+                Remedy = $"If an old retention has deleted records in {region}, first move the home with `fed topic move {Arguments(topic)} "
+                    + $"--to {topic.Mirrors[0]}`: the mirrors keep them until the report is closed. {finding.Remedy}",
+            };
+        }
 
         // A region may have returned with another cluster than the one that had the records.
         var place = hasReturned ? region.Name : ClusterFindings.PlaceOf(image, region, topic.Tenant);
@@ -130,6 +141,17 @@ public static class TopicChecks
                     + $"`fed moves` shows from which offsets on. Have their producers send them again, and then close the report with {close}."
                 : $"Start all brokers of {region} with their disks. If they are lost, accept that with {close}.");
     }
+
+    private static Finding LossOpen(TenantId tenant, LocalLoss loss)
+    {
+        var name = QualifiedName.Of(tenant, loss.Topic);
+        return LossOpen(name, loss.Region, loss.Rollback, $"`fed moves close {ArgumentsOf(name, "TOPIC")} --region {loss.Region}`");
+    }
+
+    private static Finding LossOpen(string topic, RegionId region, Rollback rollback, string close) => FindingKind.LossOpen.About(
+        FindingSubject.Topic(topic),
+        $"{topic} may lack records that {region} has acknowledged, because {region} has lost data: {rollback.Describe()}",
+        $"Have the producers send the records of that time again, and then close the report with {close}.");
 
     /// <summary>Automatic failovers from regions that have not returned yet.</summary>
     private static IEnumerable<Finding> AutomaticFailovers(FederationImage image) => image.Topics.Values

@@ -26,7 +26,23 @@ public abstract partial record FederationCommand
     /// <summary>A copy of the ledger has changes that the ledger has lost. Ignored if the ledger knows them.</summary>
     /// <param name="Changes">The last one for each subject.</param>
     public sealed record NoteLostChanges(
-        Recovery.LedgerHistory History, IReadOnlyList<Recovery.AccessChange> Changes, IReadOnlyList<SignOn.EndedSession> Sessions)
+        Recovery.LedgerHistory History,
+        IReadOnlyList<Recovery.AccessChange> Changes,
+        IReadOnlyList<SignOn.EndedSession> Sessions,
+        IReadOnlyDictionary<string, Recovery.RememberedStamps> Stamps) : FederationCommand;
+
+    /// <summary>A cluster has a new stamp. Ignored if the ledger remembers other stamps than those that were checked.</summary>
+    /// <param name="Rollback">Null if the cluster has them all.</param>
+    public sealed record NoteStamp(
+        string Cluster, IReadOnlyList<Recovery.ClusterStamp> Checked, Recovery.ClusterStamp Stamp, Recovery.Rollback? Rollback)
+        : FederationCommand
+    {
+        internal Recovery.StampBug Bug { get; init; }
+    }
+
+    /// <summary>Opens loss reports for the topics with these qualified names that are not federated.</summary>
+    /// <param name="IsLast">All topics of the cluster were named.</param>
+    public sealed record NoteLocalLosses(string Cluster, Recovery.Rollback Rollback, IReadOnlyList<string> Topics, bool IsLast)
         : FederationCommand;
 
     /// <summary>A mirror has other records than the home. It keeps them as a fork, and then follows the home again.</summary>

@@ -24,6 +24,10 @@ public sealed record FederationImage
     /// <summary>The last changes that may have taken access away, oldest first.</summary>
     public ImmutableArray<Recovery.AccessChange> AccessChanges { get; init; } = [];
 
+    /// <summary>The last stamps of the clusters, by their names. They change often, so they are not in <see cref="Clusters"/>.</summary>
+    public ImmutableSortedDictionary<string, Recovery.RememberedStamps> ClusterStamps { get; init; } =
+        ImmutableSortedDictionary.Create<string, Recovery.RememberedStamps>(StringComparer.Ordinal);
+
     /// <summary>The regions that take part, with their slots. A slot is the high part of a region's producer ids.</summary>
     public ImmutableSortedDictionary<string, int> Regions { get; init; } = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 

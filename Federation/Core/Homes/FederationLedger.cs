@@ -79,7 +79,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
                 or FederationCommand.NoteCluster or FederationCommand.OfTenantMoveStep or FederationCommand.AdvanceDrill
-                or FederationCommand.NoteSequences or FederationCommand.ConfirmKey
+                or FederationCommand.NoteSequences or FederationCommand.ConfirmKey or FederationCommand.NoteStamp
             || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;
@@ -109,6 +109,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.NoteSharedCopy note => SharedCopyRules.Decide(Image, note),
         FederationCommand.OfTenantMove move => TenantMoveRules.Decide(Image, move, now),
         FederationCommand.NoteLostChanges note => LostChanges.Decide(Image, note),
+        FederationCommand.NoteStamp note => StampRules.Decide(Image, note),
+        FederationCommand.NoteLocalLosses note => StampRules.Decide(Image, note),
+        FederationCommand.CloseLoss close when StampRules.HasLocalLoss(Image, close.Tenant, close.Name, close.Region) =>
+            ClusterRules.Accept(new FederationRecord.LocalLossClosed(close.Tenant, close.Name, close.Region)),
         FederationCommand.JoinRegion join => Join(join),
         FederationCommand.CreateTopic create => Create(create, now),
         FederationCommand.NoteHome home => Note(home),
@@ -176,7 +180,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         Image = record switch
         {
             FederationRecord.LostChangesNoted noted => LostChanges.Apply(image, noted),
-            FederationRecord.RegionJoined joined => RegionRemovalRules.Apply(image, joined),
+            FederationRecord.StampNoted noted => StampRules.Apply(image, noted),
+            FederationRecord.LocalLossesNoted noted => StampRules.Apply(image, noted),
+            FederationRecord.RegionJoined joined =>
+                RegionRemovalRules.Apply(image with { ClusterStamps = image.ClusterStamps.Remove(joined.Region) }, joined),
             FederationRecord.RegionRemoved removed => RegionRemovalRules.Apply(image, removed),
             FederationRecord.RegionAllowed allowed => RegionRemovalRules.Apply(image, allowed),
             FederationRecord.LeftoverKept kept => LeftoverRules.Apply(image, kept),

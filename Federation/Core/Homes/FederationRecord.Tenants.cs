@@ -19,6 +19,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(CredentialRevoked), "credentialRevoked")]
     [JsonDerivedType(typeof(PasswordImported), "passwordImported")]
     [JsonDerivedType(typeof(AclsChanged), "acls")]
+    [JsonDerivedType(typeof(LocalLossClosed), "localLossClosed")]
     [JsonDerivedType(typeof(PolicySet), "policy")]
     [JsonDerivedType(typeof(GroupChanged), "group")]
     [JsonDerivedType(typeof(ClientsRouted), "clients")]
@@ -80,6 +81,12 @@ public abstract partial record FederationRecord
 
     /// <summary>Entries of a tenant's <see cref="AclSet.Stored"/> were added and removed.</summary>
     public sealed record AclsChanged(string Tenant, IReadOnlyList<Acl> Added, IReadOnlyList<Acl> Removed) : OfTenant(Tenant);
+
+    /// <summary>An operator has closed the loss reports of a topic that is not federated.</summary>
+    public sealed record LocalLossClosed(string Tenant, string Topic, string Region) : OfTenant(Tenant)
+    {
+        internal override bool NeedsSafeDefaults => true;
+    }
 
     /// <summary>The rules for one topic of a tenant, or with the empty name for all its topics, are now these.</summary>
     public sealed record PolicySet(string Tenant, string Topic, TopicPolicy Policy) : OfTenant(Tenant);

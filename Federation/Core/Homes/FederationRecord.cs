@@ -26,7 +26,22 @@ public abstract partial record FederationRecord
 
     /// <summary>The ledger has lost some generations, up to these stamps. It repeats their changes of access, and ends these sessions.</summary>
     public sealed record LostChangesNoted(
-        IReadOnlyList<Recovery.LedgerStamp> Ends, IReadOnlyList<Recovery.AccessChange> Changes, IReadOnlyList<SignOn.EndedSession> Sessions)
+        IReadOnlyList<Recovery.LedgerStamp> Ends,
+        IReadOnlyList<Recovery.AccessChange> Changes,
+        IReadOnlyList<SignOn.EndedSession> Sessions,
+        IReadOnlyDictionary<string, Recovery.RememberedStamps> Stamps) : FederationRecord
+    {
+        internal override bool NeedsSafeDefaults => true;
+    }
+
+    /// <summary>A cluster has a new stamp. With a rollback, the topics with their homes there get loss reports.</summary>
+    public sealed record StampNoted(string Cluster, string Region, Recovery.ClusterStamp Stamp, Recovery.Rollback? Rollback) : FederationRecord
+    {
+        internal override bool NeedsSafeDefaults => true;
+    }
+
+    /// <inheritdoc cref="FederationCommand.NoteLocalLosses"/>
+    public sealed record LocalLossesNoted(string Cluster, string Region, Recovery.Rollback Rollback, IReadOnlyList<string> Topics, bool IsLast)
         : FederationRecord
     {
         internal override bool NeedsSafeDefaults => true;

@@ -68,6 +68,9 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
     /// <summary>The partitions in which the new home has aborted transactions. These begin before the <see cref="Ranges"/>.</summary>
     public IReadOnlyList<SkippedRecords> Aborted { get; init; } = [];
 
+    /// <inheritdoc cref="LossFacts.Rollback"/>
+    public Recovery.Rollback? Rollback { get; init; }
+
     /// <summary>Whether acknowledged records may be missing, and no operator has accepted that.</summary>
     public bool IsOpen => Loss is Loss.Possible or Loss.Lost;
 
@@ -88,6 +91,7 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
         {
             Home = facts.Home,
             FencingEpoch = facts.FencingEpoch,
+            Rollback = facts.Rollback,
             Aborted = facts.Skipped.Where(static skipped => skipped.Aborted is not null).ToArray() is { Length: > 0 } aborted ? aborted : Nothing.Aborted,
         };
         return facts.IsClosed && report.IsOpen ? report with { Loss = Loss.Closed } : report;
@@ -148,6 +152,7 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
             Skipped = [.. first.Skipped, .. second.Skipped],
             Aborted = [.. first.Aborted.Union(second.Aborted)],
             Fork = first.Fork ?? second.Fork,
+            Rollback = first.Rollback ?? second.Rollback,
         };
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Bundles;
+using Federation.Core.Recovery;
 using Federation.Core.WriteGuards;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -81,6 +82,11 @@ public static class RepairRules
         topic.Home == region && !topic.IsPromoting && own?.FencingEpoch == topic.FencingEpoch && !topic.Mirrors.IsEmpty
         && SettingsVersion.Of(image, topic, own)?.IsBefore(topic.SettingsVersion) == true
             ? Restore(topic, $"the cluster of {region} had older settings of the topic than the control ledger") : null;
+
+    /// <summary>The repair of a home whose cluster lacks its stamp. <see cref="WhyBehind"/> decides about one that lacks the topic.</summary>
+    internal static FederationCommand? RepairOfRollback(FederatedTopic topic, RegionId region, ReplicaState? own) =>
+        topic.Home == region && own is not null && !topic.IsStartUnknown && topic.AwaitsRestore()
+            ? Restore(topic, $"the cluster of {region} had old disks") : null;
 
     /// <summary>The command that lets a home fail over to itself, unless the topic changes first.</summary>
     internal static FederationCommand.RestoreHome Restore(FederatedTopic topic, string cause) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Recovery;
 using Federation.Core.WriteGuards;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -25,7 +26,7 @@ internal static class SettingsRules
 
         // A new home on Apache Kafka still has the settings of a mirror, and gets its own from the ledger.
         var isIgnored = topic.Home.Name != note.Home || (topic.IsPromoting && topic.IsOnKafka(topic.Home))
-            || KafkaSettings.AreOfForgottenMirror(topic, note.Configs) || IsFromOldDisk(topic, note.Version);
+            || KafkaSettings.AreOfForgottenMirror(topic, note.Configs) || IsFromOldDisk(topic, note.Version) || topic.AwaitsRestore();
         return isIgnored || !IsNews(topic, note)
             ? new([], new FederationReply(FederationError.None, Topic: topic))
             : new([changed], new FederationReply(FederationError.None, Topic: Apply(topic, changed)));

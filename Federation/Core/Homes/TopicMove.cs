@@ -132,6 +132,10 @@ public sealed record FailoverEvidence(IReadOnlyList<OffsetRange> Ranges, long Si
     /// </summary>
     public int? Incarnation { get; init; }
 
+    /// <summary>The time of that cluster's last <see cref="Recovery.ClusterStamp"/> at the failover; null if it had none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? StampMs { get; init; }
+
     /// <summary>What the gateways of other regions knew about the old home; null if they were not asked, for example by an older version.</summary>
     public GatewayEvidence? Gateways { get; init; }
 }

@@ -162,6 +162,7 @@ public sealed partial class SourceMachine
     private void NoteEnds(SourcePartition partition, FetchedPartition found, Now now)
     {
         partition.AheadSince = null;
+        found = partition.Topic.HidesStart ? found with { LogStart = 0 } : found;
         var (end, start) = partition.HasHadTurn
             ? (Math.Max(partition.HighWatermark, found.HighWatermark), Math.Max(partition.LogStart, found.LogStart))
             : (found.HighWatermark, found.LogStart);

@@ -1,5 +1,6 @@
 using Federation.Core.LogCopies;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Kernel.Machines;
 using Protocol.Wire;
 
@@ -55,6 +56,11 @@ public sealed partial class SourceMachine
         if (known.FencingEpoch != topic.FencingEpoch)
         {
             return (ErrorCode.FencedLeaderEpoch, $"the fencing epoch of {topic.Name} is {known.FencingEpoch} in region {region}, not {topic.FencingEpoch}");
+        }
+
+        if (known.AwaitsRestore())
+        {
+            return (ErrorCode.NotLeaderOrFollower, $"{region} has old disks, and has not restored {topic.Name} yet");
         }
 
         if (!Route.Serves(_image, known.Tenant))
@@ -155,6 +161,7 @@ public sealed partial class SourceMachine
         answer = answer with { Configs = WriteGuards.KafkaRpo.Complete(answer.Configs ?? topic.Configs, known, region) };
         var isNews = topic.Id == Guid.Empty || answer.Leaders.Length > topic.Partitions.Count
             || !answer.Configs.SequenceEqual(topic.Configs);
+        topic.HidesStart = !Route.ReadsRanges && known?.HasDoubtfulStart() == true;
         topic.Id = answer.Id;
         topic.Configs = answer.Configs;
         _byId[topic.Id] = topic;

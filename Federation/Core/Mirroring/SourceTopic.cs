@@ -32,6 +32,9 @@ internal sealed class SourceTopic(uint handle, string name, long fencingEpoch)
     /// <summary>Its producers wait for the destination. See <see cref="Homes.RpoRules"/>.</summary>
     public bool HasRpo { get; private set; }
 
+    /// <summary>See <see cref="Recovery.StampRules.HasDoubtfulStart"/>.</summary>
+    public bool HidesStart { get; set; }
+
     public List<SourcePartition> Partitions { get; } = [];
 
     /// <summary>What was pushed of it.</summary>

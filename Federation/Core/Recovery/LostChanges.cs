@@ -31,7 +31,7 @@ internal static class LostChanges
             .Select(change => change.Subject is { Kind: AccessKind.Credential } subject
                 ? change with { Credential = AccountOf(copy, subject)?.Credentials.GetValueOrDefault(subject.Name) } : change);
         var sessions = copy.EndedSessions.Values.Where(session => !ledger.EndedSessions.ContainsKey(session.Id));
-        return new(LedgerHistory.Of(copy), [.. changes], [.. sessions]);
+        return new(LedgerHistory.Of(copy), [.. changes], [.. sessions], copy.ClusterStamps);
     }
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.NoteLostChanges note)
@@ -47,7 +47,8 @@ internal static class LostChanges
             .Select(static own => own.Subject).ToHashSet();
         var changes = note.Changes.Where(change => !Knows(image, change.At) && !decided.Contains(change.Subject)).ToList();
         var ends = note.History.Ends().Concat(changes.Select(static change => change.At)).Where(stamp => !Knows(image, stamp));
-        return new([new FederationRecord.LostChangesNoted([.. Highest(ends)], changes, note.Sessions)], new(FederationError.None));
+        var noted = new FederationRecord.LostChangesNoted([.. Highest(ends)], changes, note.Sessions, note.Stamps);
+        return new([noted], new(FederationError.None));
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.LostChangesNoted noted)
@@ -56,6 +57,11 @@ internal static class LostChanges
         if (noted.Ends.Any(end => image.LostGenerations.All(known => known.Generation != end.Generation)))
         {
             image = RepairRules.AfterRollback(image);
+        }
+
+        foreach (var (cluster, remembered) in noted.Stamps)
+        {
+            image = remembered.Stamps.Aggregate(image, (before, stamp) => StampRules.Remember(before, cluster, stamp));
         }
 
         image = AccessChange.Add(Repeat(image, noted.Changes), noted.Changes.Select(static change => change with { Credential = null }));

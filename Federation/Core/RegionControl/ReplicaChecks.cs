@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Federation.Core.Verification;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -38,6 +39,9 @@ public sealed class ReplicaChecks
     private readonly RegionMachine _machine;
     private readonly HomeTasks? _tasks;
 
+    // Null if the cluster gets no stamps, and after a broker that starts has checked them.
+    private StampCheck? _stamps;
+
     // What was found and is not in the ledger yet. It stays true if the mirror that has shown it stops answering.
     private readonly Dictionary<Guid, (long FencingEpoch, bool IsHandingOver, FederationCommand Command)> _due = [];
     private volatile ImmutableHashSet<Guid> _held = [];
@@ -45,18 +49,19 @@ public sealed class ReplicaChecks
     private Instant? _firstAnswer;
 
     /// <summary>Checks the region's topics regularly.</summary>
-    public ReplicaChecks(RegionMachine machine, HomeTasks tasks)
+    public ReplicaChecks(RegionMachine machine, HomeTasks tasks, bool hasStamps = false)
     {
-        (_machine, _tasks, Late) = (machine, tasks, new(machine));
+        (_machine, _tasks, Late, _stamps) = (machine, tasks, new(machine), hasStamps ? new(machine) : null);
+        _stamps?.Start();
         var diverged = new DivergedMirrors(machine);
         machine.Repeat(() => Watch(diverged), Interval);
     }
 
     /// <summary>Checks the region's topics once, for a broker that starts. It must not accept writes to a topic until <see cref="IsHeld"/> is false.</summary>
     /// <param name="image">The ledger before the broker starts.</param>
-    public ReplicaChecks(RegionMachine machine, FederationImage image)
+    public ReplicaChecks(RegionMachine machine, FederationImage image, bool hasStamps = false)
     {
-        (_machine, Late) = (machine, new(machine));
+        (_machine, Late, _stamps) = (machine, new(machine), hasStamps ? new(machine) : null);
         var mirrored = TopicsOf(image).Where(topic => topic is not { Mirrors.IsEmpty: true, FormerMirrors.IsEmpty: true } && topic.Bug != PlantedBug.WritesNotHeld
             && (topic.IsIn(machine.Region) || topic.FormerMirrorIn(machine.Region) is not null));
         _held = [.. mirrored.Select(static topic => topic.HomeId!.Value)];
@@ -90,13 +95,14 @@ public sealed class ReplicaChecks
         yield return All.One(Check(round));
         if (round.Own is { Failure: null, Result: not null })
         {
+            _stamps?.NoteEnds(round.Replicas.Values.Where(static replica => replica.Source is null));
             yield return All.One(diverged.Find(round.Topics, round.Replicas));
             yield return All.One(CheckForks()) with { MayFail = true };
             yield return new All(round.Topics.Where(topic => LacksPartitions(round, topic)).Select(Grow), AtOnce: 1) { MayFail = true };
         }
 
         // Apache Kafka can be checked as soon as the ledger has the ids of its replicas.
-        yield return new Pause(Interval);
+        yield return new Pause(Interval) { Until = _stamps is { } stamps ? now => stamps.IsNews(now, image) : null };
         if (round.Own is { Failure: null, Result: null })
         {
             yield return new Pause(UnknownPause, image);
@@ -168,6 +174,14 @@ public sealed class ReplicaChecks
         }
 
         var isWaiting = _machine.Now - (_firstAnswer ??= _machine.Now) < MirrorLimit;
+
+        // The stamp comes first, so that all topics of a cluster that was rolled back get one restore.
+        if (_stamps?.Verify() is { } stamps)
+        {
+            yield return stamps;
+            _stamps = _tasks is null && (stamps.Failure is null || !isWaiting) ? null : _stamps;
+        }
+
         var unanswered = asked.Where(static ask => ask.Failure is not null).SelectMany(static ask => ask.Topics.Select(id => (Id: id, Region: ask.Region!.Value)))
             .ToLookup(static replica => replica.Id, static replica => replica.Region);
         var mirrors = asked.Where(static ask => ask.Failure is null).SelectMany(static ask => (ask.Result ?? []).Select(replica => (Region: ask.Region!.Value, Replica: replica)))
@@ -185,7 +199,7 @@ public sealed class ReplicaChecks
             var ofBucket = RepairRules.RepairAfterBucket(_machine.Image, topic, region, own);
             var ofSettings = RepairRules.RepairOfSettings(_machine.Image, topic, region, own);
             var ofLog = RepairRules.RepairOf(topic, region, own, [.. mirrors[id]], _machine.Compared.Has(topic));
-            if ((ofLog ?? ofBucket ?? ofSettings) is { } repair)
+            if ((ofLog ?? ofBucket ?? ofSettings ?? RepairRules.RepairOfRollback(topic, region, own)) is { } repair)
             {
                 _due[id] = (topic.FencingEpoch, topic.IsHandingOver, repair);
             }

@@ -29,11 +29,15 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
 
     private readonly Lock _gate = new();
     private ClusterConnection _connection = cluster.Connect(broker, clientId);
+    private ClusterConnection? _checked;
     private bool _isUnderWay;
     private int _sessionId;
     private int _sessionEpoch;
 
     public DnsEndPoint Address => broker;
+
+    /// <summary>See <see cref="Federation.Clusters.StampLog.RequireAsync"/>. A rollback ends all connections, so each one is checked once.</summary>
+    public Func<Task<bool>> CheckDisks { get; init; } = static () => Task.FromResult(true);
 
     /// <summary>Sends a fetch and takes the answer apart. Never throws; the input says what went wrong.</summary>
     public async Task<SourceInput> FetchAsync(SourceEffect.Fetch fetch)
@@ -63,6 +67,16 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
         try
         {
             var reply = await connection.CallAsync<FetchRequest, FetchResponse>(request, MinVersion).ConfigureAwait(false);
+            try
+            {
+                _checked = _checked == connection || await CheckDisks().ConfigureAwait(false) ? connection : null;
+            }
+            catch
+            {
+                reply.Dispose();
+                throw;
+            }
+
             EndCall(connection, reply.Message.ErrorCode == 0 ? reply.Message.SessionId : 0);
             return Read(fetch, reply);
         }

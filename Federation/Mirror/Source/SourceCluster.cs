@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Federation.Clusters;
 using Federation.Core.Mirroring;
+using Federation.Core.Recovery;
 using Kernel.Ids;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -25,13 +27,18 @@ internal sealed class SourceCluster(ClusterAddress cluster, string clientId, Tim
     private readonly ClusterClient _notes = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = true }.Open();
     private readonly Dictionary<(int Broker, bool IsBacklog), BrokerFetches> _fetches = [];
 
+    /// <summary>The stamps that the cluster must have before its answers about some topics are passed on. Empty for no check.</summary>
+    public Func<IEnumerable<string>, IReadOnlyList<ClusterStamp>> StampsFor { get; init; } = static _ => [];
+
     /// <summary>Asks what the cluster knows of topics. Never throws; the input says what went wrong.</summary>
     public async Task<SourceInput> ResolveAsync(SourceEffect.ResolveTopics ask)
     {
         try
         {
+            var stamps = StampsFor(ask.Topics);
             var topics = (await _queries.MetadataAsync(ask.Topics, CancellationToken.None).ConfigureAwait(false)).Topics;
             var configs = await DescribeAsync(topics.Where(t => t.ErrorCode == 0).Select(t => t.Name!)).ConfigureAwait(false);
+            await StampLog.RequireAsync(_queries, stamps, CancellationToken.None).ConfigureAwait(false);
             return new SourceInput.TopicsResolved(ask.Attempt, [.. topics.Where(t => t.Name is not null).Select(t => Read(t, configs))], null);
         }
         catch (Exception e) when (BrokerFailure.Is(e))
@@ -59,7 +66,10 @@ internal sealed class SourceCluster(ClusterAddress cluster, string clientId, Tim
 
                 if (fetches is null)
                 {
-                    _fetches[key] = fetches = new(cluster, address, clientId, maxWait, maxPartitionBytes, hasTransactions);
+                    _fetches[key] = fetches = new(cluster, address, clientId, maxWait, maxPartitionBytes, hasTransactions)
+                    {
+                        CheckDisks = () => StampLog.RequireAsync(_queries, StampsFor([]), CancellationToken.None),
+                    };
                 }
             }
         }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.Links;
 using Federation.Core.Mirroring;
+using Federation.Core.Recovery;
 using Federation.Mirror.WriteGuards;
 using Google.Protobuf;
 using Grpc.Core;
@@ -27,6 +28,7 @@ internal sealed class SourceLoop : IAsyncDisposable
     private readonly SchemaLogEnds _schemas;
     private readonly SourceConnections _connections;
     private readonly CancellationTokenSource _end = new();
+    private volatile bool _isOnKafka;
 
     /// <param name="options">With the cluster at the route's start.</param>
     /// <param name="agreed">The source's greeting.</param>
@@ -35,7 +37,10 @@ internal sealed class SourceLoop : IAsyncDisposable
         var (destination, hasTransactions) = (route.Destination.Region, agreed.Version > LinkService.VersionWithoutTransactions);
         (_options, _connections) = (options, new(options, agreed));
         _cluster = new(
-            options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions);
+            options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions)
+        {
+            StampsFor = StampsFor,
+        };
         _schemas = new(options.Cluster, $"federation-link-{destination}");
         _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image)
         {
@@ -127,6 +132,14 @@ internal sealed class SourceLoop : IAsyncDisposable
         _connections.Dispose();
         await _cluster.DisposeAsync().ConfigureAwait(false);
         await _schemas.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Our brokers apply no retention until their disks are checked. Apache Kafka does, and mirrors would follow it.</summary>
+    private IReadOnlyList<ClusterStamp> StampsFor(IEnumerable<string> topics)
+    {
+        var image = _options.View.Image;
+        _isOnKafka |= !Route.ReadsRanges && topics.Any(name => image.Topics.GetValueOrDefault(name)?.IsOnKafka(_options.Region) == true);
+        return _isOnKafka ? image.StampsOf(Route.Source.Cluster).Stamps : [];
     }
 
     private async Task EndWithAsync(Task connection)

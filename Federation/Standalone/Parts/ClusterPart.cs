@@ -48,7 +48,7 @@ internal sealed class ClusterPart : IRegionPart
             };
         var clusterId = roles[0].ClusterId ?? (roles.Any(static role => role.Controllers.Count > 0) ? ClusterIdOf(roles[0].DataFolder) : null);
         var tiering = TieringOf(context, roles[0].Tiering);
-        var cluster = new KafkaHomeCluster(context.Cluster, context.Clock);
+        var cluster = new KafkaHomeCluster(context.Cluster, context.Clock) { HasStamps = context.Federation.HasStamps };
         var started = new TaskCompletionSource<BrokerNode[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         var check = new StartCheck(
             context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock,

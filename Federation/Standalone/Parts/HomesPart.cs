@@ -22,6 +22,9 @@ internal sealed class HomesPart : IRegionPart
         var cluster = new KafkaHomeCluster(context.Cluster, clock, context.Federation.Secret)
         {
             Link = _link is null ? null : _link.ReadAsync,
+            HasStamps = context.Federation.HasStamps,
+            ListUnmirrored = (sinceMs, cancel) =>
+                context.Federation.Control.Inventory.ListSinceAsync(region, context.ClusterName, sinceMs, cancel),
         };
         _reconciler = new(region, ledger, cluster, clock, logger, context.Federation.Peers.Find);
         _forks = new(region, ledger, cluster, context.Federation.Peers.Find, clock, logger);

@@ -40,6 +40,9 @@ internal sealed record FederationContext
     /// <summary>Reads and changes the federation for the control API.</summary>
     public required ControlNode Control { get; init; }
 
+    /// <summary>`fed up` keeps the ledger and all brokers in one folder, so nothing could remember their stamps.</summary>
+    public bool HasStamps => Node is not null;
+
     /// <summary>The regions, for the HTTP front ends.</summary>
     public required IRegionView Directory { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Federation.Core.Recovery;
 using Tests.Simulation.Federated.Checks;
 
 namespace Tests.Simulation.Federated;
@@ -49,6 +50,11 @@ internal static partial class Disks
     /// <summary>Whether one of the brokers has a topic's first partition.</summary>
     public static bool HaveTopic(IEnumerable<Machine> brokers, string clusterName) =>
         brokers.SelectMany(FoldersOf).Any(folder => Path.GetFileName(folder) == $"{clusterName}-0");
+
+    /// <summary>Whether one of the brokers has a stamp.</summary>
+    public static bool HaveStamp(IEnumerable<Machine> brokers, ClusterStamp stamp) => brokers.SelectMany(FoldersOf)
+        .Where(static folder => Path.GetFileName(folder) == $"{ClusterStamp.Topic}-0").SelectMany(static folder => Directory.GetFiles(folder, "*.log"))
+        .Any(file => Encoding.Latin1.GetString(File.ReadAllBytes(file)).Contains($"{stamp.Run:N} {stamp.AtMs}", StringComparison.Ordinal));
 
     public static IEnumerable<int> RecordsIn(string folder) => Directory.GetFiles(folder, "*.log", SearchOption.AllDirectories)
         .SelectMany(static file => Write.IdsIn(Encoding.Latin1.GetString(File.ReadAllBytes(file))));

@@ -1,5 +1,6 @@
 using System.Net;
 using Federation.Control.Quorum;
+using Federation.Core.Recovery;
 using Hosting;
 using Kernel.Machines;
 using Tests.Simulation.Federated.Checks;
@@ -44,6 +45,9 @@ internal sealed class Faults(World world, Round round, Fed fed)
     private const int YoungBackupMs = 1_500;
     private const int MaxWaitForStepMs = 20_000;
 
+    // The name of a credential that is revoked between the backup of the ledger and its restore.
+    private Task<string>? _leaked;
+
     /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen; null if it is impossible.</summary>
     public Func<Task>? Prepare(PlannedFault planned, ProtocolSteps steps)
     {
@@ -75,6 +79,8 @@ internal sealed class Faults(World world, Round round, Fed fed)
         round.Faults.Add((fault, region));
         return async () =>
         {
+            _leaked = fault == Fault.OldLedger ? CreateCredentialAsync() : _leaked;
+
             // The round's excuses count on this fault. So it also happens if its step does not come.
             var isAtStep = await steps.AwaitAsync(planned, MaxWaitForStepMs);
             if (fault == Fault.OldDiskOfOne && !world.Plan.Has(Feature.OlderDisks) && random.Chance(0.6))
@@ -156,7 +162,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
                 machines[0].Freeze(forMs);
                 return Task.Delay(forMs);
             case Fault.OldLedger:
-                return RestoreLedgerAsync(machines[0], forMs);
+                return RestoreLedgerAsync(machines[0], forMs, hasLostFolder: random.Chance(0.4));
             case Fault.CutRegion:
                 return CutAsync(Crosses, forMs);
             case Fault.CutIncoming:
@@ -175,17 +181,39 @@ internal sealed class Faults(World world, Round round, Fed fed)
         }
     }
 
-    /// <summary>`fed control backup`, and later `fed control recover`.</summary>
-    private async Task RestoreLedgerAsync(Machine machine, int ageMs)
+    private async Task<string> CreateCredentialAsync()
     {
-        var folder = Path.Combine(machine.Folder, "control");
+        var name = $"leaked-{World.NowMs}";
+        await fed.CreateCredentialAsync(name);
+        return name;
+    }
+
+    /// <summary>`fed control backup`, and later `fed control recover`.</summary>
+    /// <param name="hasLostFolder">Then only other processes have the later changes, and the control node has to take their copy over.</param>
+    private async Task RestoreLedgerAsync(Machine machine, int ageMs, bool hasLostFolder)
+    {
+        var (folder, leaked) = (Path.Combine(machine.Folder, "control"), await _leaked!);
         var backup = ControlRecovery.Read(folder, machine.Name, Clock.System);
-        await Task.Delay(ageMs);
-        world.Story.Tell("the ledger is restored");
+        await Task.WhenAll(Task.Delay(ageMs), fed.UntilDoneAsync($"credential revoke {leaked} --tenant demo"));
+        world.Story.Tell($"the ledger is restored{(hasLostFolder ? " after the loss of its folder" : "")}");
+        var copy = world.ControlOf(world.Plan.Regions[1]).Ledger;
         world.History.LedgerBeforeRestore = world.Ledger;
         machine.Kill();
+        if (hasLostFolder)
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+
         ControlRecovery.Begin(folder, machine.Name, address: null, backup, Clock.System);
         machine.Start();
+        await World.EventuallyAsync("N6", () => Task.FromResult(machine.Ledger is null ? $"{machine.Name} does not start" : null));
+        if (round.Faults.Count == 1 && copy is not null)
+        {
+            var isRevoked = !machine.Ledger!.Tenants.Find("demo")!.Credentials.ContainsKey(leaked);
+            Rules.Require("N6", isRevoked, $"the restored ledger has the revoked credential {leaked}");
+            var hasCopy = LedgerHistory.Of(machine.Ledger).Includes(LedgerHistory.Of(copy).Last());
+            Rules.Require("N6", hasCopy || !hasLostFolder, "the restored ledger lacks changes that a running control node has");
+        }
     }
 
     private async Task CutAsync(Func<IPEndPoint, IPEndPoint, bool> cut, int forMs)

@@ -19,7 +19,10 @@ internal sealed class KafkaBroker : IAsyncDisposable
     /// <summary>Adds a listener for tokens of a <see cref="TokenIssuer"/> with the scope kafka. Sessions end with them.</summary>
     public bool TakesTokens { get; init; }
 
-    /// <summary>The port of that listener.</summary>
+    /// <summary>Further settings, as NAME=VALUE.</summary>
+    public string[] MoreSettings { get; init; } = [];
+
+    /// <summary>The port of the listener for tokens.</summary>
     public int TokenPort => _port + 2;
 
     private string[] TokenSettings => !TakesTokens ? [] :
@@ -36,12 +39,21 @@ internal sealed class KafkaBroker : IAsyncDisposable
     /// <summary>Starts the broker, with its data if it has run before.</summary>
     public async Task StartAsync()
     {
-        var options = KafkaScript.Set([.. Settings, .. TokenSettings]);
+        var options = KafkaScript.Set([.. Settings, .. TokenSettings, .. MoreSettings]);
         await (_isFormatted ? KafkaScript.StartAsync(_folder, 1) : KafkaScript.UpAsync(_folder, _port, 1, options));
         _isFormatted = true;
     }
 
     public Task KillAsync() => Run.AsyncOk(_script, ["down", _folder]);
+
+    /// <summary>Copies the disk for <see cref="RestoreDiskAsync"/>. The copy of a running broker is like its disk after a crash.</summary>
+    public Task SaveDiskAsync() => Run.AsyncOk("cp", ["-a", _folder, $"{_folder}.saved"]);
+
+    public Task RestoreDiskAsync()
+    {
+        Directory.Delete(_folder, recursive: true);
+        return Run.AsyncOk("mv", [$"{_folder}.saved", _folder]);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -75,6 +75,18 @@ internal sealed class TopicInventory(IControlLedger ledger, ControlOptions optio
         ];
     }
 
+    /// <inheritdoc cref="Core.Recovery.StampCall.ListTopics"/>
+    public async Task<IReadOnlyList<string>> ListSinceAsync(RegionId region, string cluster, long? sinceMs, CancellationToken cancel)
+    {
+        var missing = await MissingAsync(region, cluster, cancel).ConfigureAwait(false);
+        lock (_gate)
+        {
+            return _answering.Contains(cluster)
+                ? [.. _known[cluster].Topics.Concat(missing.Where(one => one.SeenMs >= (sinceMs ?? 0))).Select(NameOf)]
+                : throw new IOException($"cluster {cluster} does not list its topics");
+        }
+    }
+
     /// <summary>Reads all clusters, and stores the result. Returns the number of topics.</summary>
     public async Task<int> RefreshAllAsync(CancellationToken cancel)
     {

@@ -71,6 +71,9 @@ public sealed record TenantAccount(TenantId Id)
     /// <summary>Which regions serve the tenant's clients; null if no operator has ever set a rule.</summary>
     public Clients.ClientRouting? Clients { get; init; }
 
+    /// <summary>The open loss reports of its topics that are not federated.</summary>
+    public ImmutableArray<Recovery.LocalLoss> LocalLosses { get; init; } = [];
+
     /// <summary>The kept reports of its drills, the oldest first. The last drill may still run.</summary>
     public ImmutableArray<Drills.Drill> Drills { get; init; } = [];
 

@@ -103,6 +103,7 @@ public static class TenantRules
                 : null,
             FederationRecord.CredentialRevoked revoked => account is null ? null : account with { Credentials = account.Credentials.Remove(revoked.Name) },
             FederationRecord.AclsChanged changed => account is null ? null : account with { Acls = account.Acls.Without(changed.Removed).With(changed.Added) },
+            FederationRecord.LocalLossClosed closed => account is null ? null : Recovery.StampRules.Apply(account, closed),
             FederationRecord.PolicySet set => account is null ? null : PolicyRules.Apply(account, set),
             FederationRecord.ClientsRouted routed => account is null ? null : account with { Clients = routed.Routing },
             FederationRecord.OfDrill drill => account is null ? null

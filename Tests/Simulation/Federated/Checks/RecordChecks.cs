@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
 using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Scenarios;
 
@@ -9,9 +10,12 @@ internal sealed class RecordChecks(World world, Round round)
 {
     private readonly List<Write> _forked = [];
 
+    private TenantAccount Account => world.Ledger.Tenants.Find("demo")!;
+
     /// <summary>Before the operator decides about forks and loss reports.</summary>
     public async Task BeforeDecisionsAsync(TopicLogs logs)
     {
+        RequireNoFalseReport();
         var (inForks, uncommitted) = (await ReadForksAsync(), await TopicLogs.ReadAsync(world, isCommitted: false));
         foreach (var write in world.History.Writes.Where(write => write.IsOwed && !logs.Replaces(write)))
         {
@@ -66,14 +70,31 @@ internal sealed class RecordChecks(World world, Round round)
     }
 
     /// <summary>
-    /// An old disk goes unnoticed if no other region has got what it lacks, and no report is about local topics. The removal of a lost
-    /// region closes the reports about it.
+    /// Old disks go unnoticed if they have the last stamp. A local topic that has vanished may be in no region's list yet. The removal of a
+    /// lost region closes the reports about it.
     /// </summary>
-    private void RequireReport(Write write) => Rules.Require(
-        "N2",
-        (world.Find(write.Topic) is { } topic && LossRules.Open(topic).Any()) || Excuse.LossWithoutReport.If(
-            round.Has(Fault.OldDisks) || round.LosesDisksOf(round.RemovedRegion) || world.Find(write.Topic) is null),
-        $"{write} is lost without an open report");
+    private void RequireReport(Write write)
+    {
+        var topic = world.Find(write.Topic);
+        var hasReport = topic is not null ? LossRules.Open(topic).Any() : Account.LocalLosses.Any(loss => loss.Topic == write.Topic.Name);
+        var isShort = round.Has(Fault.OldDisks) && round.RolledBack is null;
+        var isUnknown = topic is null && !round.RestoredTopics.Contains(write.Topic);
+        Rules.Require(
+            "N2",
+            hasReport || Excuse.LossWithoutReport.If(isShort || isUnknown || round.LosesDisksOf(round.RemovedRegion)),
+            $"{write} is lost without an open report");
+    }
+
+    /// <summary>Stamps report only regions that have lost disks.</summary>
+    private void RequireNoFalseReport()
+    {
+        var reports = world.Ledger.Topics.Values.SelectMany(LossRules.Open).Where(static report => report.Rollback is not null);
+        foreach (var region in reports.Select(static report => report.Home!.Region).Concat(Account.LocalLosses.Select(loss => loss.Region)))
+        {
+            Rules.Require("N2", world.History.RegionsThatLostDisks.Contains(region.Name), $"{region} is reported to have old disks");
+            world.Story.Count("reports from stamps");
+        }
+    }
 
     /// <summary>A home compacts what its mirrors have. If a mirror then loses its disk, the fork has only the key's later record.</summary>
     private bool IsReplacedInFork(Write write, IEnumerable<int> inForks) => write.Topic.IsCompacted && round.LosesDisks

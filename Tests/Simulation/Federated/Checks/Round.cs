@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Federation.Core.Recovery;
 using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Tests.Simulation.Federated.Operating;
@@ -40,6 +41,12 @@ internal sealed class Round(World world)
     /// <summary>The records whose last copy was on a lost disk.</summary>
     public HashSet<int> Destroyed { get; } = [];
 
+    /// <summary>The cluster whose old or empty disks lack a stamp that the ledger remembers; null for none.</summary>
+    public ClusterPlan? RolledBack { get; private set; }
+
+    /// <summary>The topics on those disks.</summary>
+    public HashSet<TopicPlan> RestoredTopics { get; } = [];
+
     /// <summary>Whether a replica may have records that its home lacks.</summary>
     public bool MayDiverge => _failovers.Count > 0 || LosesDisks || Has(Fault.OldLedger) || Has(Fault.WritesToMirror);
 
@@ -69,6 +76,13 @@ internal sealed class Round(World world)
         _removed = [.. before.Except(OnAllReplicas(cluster))];
         if (disks == cluster.Brokers)
         {
+            var (brokers, ledger) = (world.BrokersOf(cluster.Name), world.Ledger);
+            if (fault != Fault.LoseCluster && ledger.StampsOf(cluster.Name).Stamps.Any(stamp => !Disks.HaveStamp(brokers, stamp)))
+            {
+                RolledBack = cluster;
+                RestoredTopics.UnionWith(world.Plan.Topics.Where(topic => Disks.HaveTopic(brokers, topic.ClusterName)));
+            }
+
             var others = world.Plan.Regions.Select(region => world.ClusterIn(region)).Where(other => other != cluster);
             var held = others.SelectMany(other =>
                 Holdings(other).Where(id => world.RegionsOf(world.History.Writes[id].Topic).Contains(other.Region)));

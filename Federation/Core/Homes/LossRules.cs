@@ -50,9 +50,6 @@ public static class LossRules
     internal static bool HasLostDisk(FederatedTopic topic, RegionId mirror) =>
         topic.Home != mirror && Open(topic).Any(report => report.Home!.Region == mirror && report.Evidence == LossEvidence.Return);
 
-    /// <summary>Whether a report waits for the region, and its cluster is not known to have lost data since.</summary>
-    internal static bool IsAwaited(FederationImage image, FederatedTopic topic, RegionId region) => Awaited(image, topic, region).Any();
-
     /// <summary>
     /// Whether a lost home has returned without records that it had: those before the offsets at which the next home began. Then its disk is old, and does not show what else it
     /// has acknowledged.

@@ -11,7 +11,7 @@ namespace Federation.Core.Moves;
 /// The procedure with which a replica becomes a mirror after a failover. It copies the records that the home lacks to a fork, notes that
 /// in the ledger, and only then removes them. An interrupted step is repeated, and nothing is lost. Pure.
 /// </summary>
-internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica, HomeAttempts attempts, ReturnCheck returned)
+internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica, HomeAttempts attempts)
 {
     // How long a region waits for the home to compare their logs. It can become the home only when it has set its own records aside.
     private static readonly TimeSpan HomeLimit = TimeSpan.FromMinutes(1);
@@ -29,7 +29,7 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
         if (replica.IsMissing)
         {
             yield return All.One(ForksInPlace.NoteDeleted(_topic, machine.Region));
-            yield return All.One(returned.Run(_topic, []));
+            yield return All.One(NoteLostData([]));
             yield return All.One(replica.Report());
             yield break;
         }
@@ -44,7 +44,7 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
 
         // If the logs differ earlier than the ledger expects, the region has lost the records from there on, and written others.
         var intact = replica.Ends.Select((end, i) => _cut.At(i) < replica.Task.Cut!.At(i) ? Math.Min(end, _cut.At(i)) : end);
-        yield return All.One(returned.Run(_topic, [.. intact]));
+        yield return All.One(NoteLostData([.. intact]));
 
         var known = _topic.ForkInPlace(machine.Region)
             ?? _topic.Forks.FirstOrDefault(fork => fork.Region == machine.Region && fork.FencingEpoch == _cut.FencingEpoch);
@@ -69,6 +69,23 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
         }
 
         yield return All.One(replica.Report());
+    }
+
+    /// <summary>Keeps the loss report open if the region lacks records that it had. Stamps miss a rollback of a few seconds.</summary>
+    /// <param name="ends">For each partition, up to which offset the region has the topic's records.</param>
+    private IEnumerable<RegionCall> NoteLostData(IReadOnlyList<long> ends)
+    {
+        var (region, epoch) = (machine.Region, replica.Task.Cut!.FencingEpoch);
+        var returned = new FederationCommand.NoteReturned(_topic.Tenant.Name, _topic.Name, _topic.HomeId!.Value, epoch, region, ends);
+        if (LossRules.ShowsLostData(machine.Image, _topic, returned))
+        {
+            var note = new Execute(returned);
+            yield return note;
+            if (note.Result.Error is not (FederationError.None or FederationError.NotFound))
+            {
+                yield return new Fail($"the control ledger cannot note that {region} has lost records of {_topic.Name}: {note.Result.Message}");
+            }
+        }
     }
 
     /// <summary>A fork's topic cannot grow at its start. So an earlier attempt that the ledger knows has decided where it begins.</summary>

@@ -16,7 +16,6 @@ public sealed class HomeTasks
 
     private readonly RegionMachine _machine;
     private readonly bool _compares;
-    private readonly ReturnCheck _return;
     private readonly TransactionReader _transactions;
     private readonly HashSet<string> _running = new(StringComparer.Ordinal);
 
@@ -28,7 +27,7 @@ public sealed class HomeTasks
     /// <param name="compares">Whether other regions can be asked for their records.</param>
     public HomeTasks(RegionMachine machine, bool compares)
     {
-        (_machine, _compares, _return, _transactions) = (machine, compares, new(machine), new(machine));
+        (_machine, _compares, _transactions) = (machine, compares, new(machine));
         machine.Repeat(Watch, RetryAfter);
         machine.Repeat(() => ApacheKafka.SequenceRules.RemoveEnded(machine), RetryAfter);
     }
@@ -111,7 +110,7 @@ public sealed class HomeTasks
         if (task.Step is HomeStep.None or HomeStep.Rejoined)
         {
             var replica = new MemberState(_machine, topic, task);
-            return task.Cut is null ? Follow(replica) : new ReturnedReplica(_machine, replica, attempts, _return).Run(_compares);
+            return task.Cut is null ? Follow(replica) : new ReturnedReplica(_machine, replica, attempts).Run(_compares);
         }
 
         var (bundle, members) = (SharedWith(topic, task), new List<MemberState>());

@@ -452,22 +452,17 @@ public sealed class RegionMachineTests
         Assert.Equal("the move of topic orders was cancelled, and its home is still eu", Assert.Single(request.Outcomes).Refusal);
     }
 
-    /// <summary>The disk has all records of orders that the new home got, so only the other topic shows its age.</summary>
+    /// <summary>The disk has the end offsets 10 and 7. <see cref="StampRulesTests"/> has the topics that do not show its age.</summary>
     [Theory]
     [InlineData(10, Loss.None)]
     [InlineData(20, Loss.Possible)]
-    public void One_topic_that_shows_an_old_disk_keeps_the_reports_of_the_others_open(long otherStart, Loss loss)
+    public void A_disk_that_lacks_records_which_the_new_home_got_keeps_the_report_open(long start, Loss loss)
     {
         MakeUsTheHome();
-        _ledger.FailOver(Ap, [10, 7]);
-        _ledger.Do(new FederationCommand.CreateTopic("demo", "other", 2, "us", ["ap"], new Dictionary<string, string>()));
-        _ledger.Do(new FederationCommand.NoteHome("demo", "other", new("99999999-2222-3333-4444-555555555555")));
-        _ledger.Do(new FederationCommand.FailOverTopic("demo", "other", "us", "ap", new([], SilentMs: 70)));
-        _ledger.Do(new FederationCommand.NoteFenced("demo", "other", 2, [otherStart, 7]));
-        _ledger.Do(new FederationCommand.NotePromoted("demo", "other", Ap, 2, [otherStart, 7]));
+        _ledger.FailOver(Ap, [start, 7]);
         _ = new HomeTasks(_machine, compares: false);
         Run(seconds: 1);
-        Assert.All(_ledger.Image.Topics.Values, topic => Assert.Equal((loss, LossEvidence.Return), (LossReport.Of(topic).Loss, LossReport.Of(topic).Evidence)));
+        Assert.Equal((loss, LossEvidence.Return), (LossReport.Of(_ledger.Orders).Loss, LossReport.Of(_ledger.Orders).Evidence));
     }
 
     [Fact]

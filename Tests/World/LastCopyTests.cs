@@ -128,7 +128,9 @@ public sealed class LastCopyTests
         Assert.Matches("demo.history may lack records .* its disks are from .* until at least", status);
         await FedAsync(federation, "moves close local --region us");
         await WriteAsync(inEu, "history", 1);
-        await UntilEndAsync(federation["eu"].Brokers, "demo.history", written + 1);
+
+        // The restore has written a marker too.
+        await UntilEndAsync(federation["eu"].Brokers, "demo.history", written + 2);
         using var consumer = Consumer(inUs);
         Assert.NotEqual(0, consumer.QueryWatermarkOffsets(new("demo.history", 0), Limit).Low.Value);
         Assert.Equal(written + 1, Count(inEu, "history"));

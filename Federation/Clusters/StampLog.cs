@@ -50,7 +50,8 @@ internal static class StampLog
             TimeoutMs = TimeoutMs,
             TopicData = [new() { Name = ClusterStamp.Topic, PartitionData = [new() { Records = new(batch.Build()) }] }],
         };
-        using var reply = await calls.CallAsync<ProduceRequest, ProduceResponse>(leader ?? throw NoLeader(), produce, ProduceVersion, cancel)
+        using var reply = await calls
+            .CallAsync<ProduceRequest, ProduceResponse>(leader ?? throw NoLeader(), produce, ProduceVersion, cancel)
             .ConfigureAwait(false);
         var result = reply.Message.Responses[0].PartitionResponses[0];
         return result.ErrorCode == 0 ? new(run, result.BaseOffset, nowMs) : throw Refused(result.ErrorCode);
@@ -92,7 +93,7 @@ internal static class StampLog
         {
             [{ ErrorCode: (short)ErrorCode.UnknownTopicOrPartition }] => (false, null),
             [{ ErrorCode: 0, Partitions: var partitions }] =>
-                (true, partitions.Find(static one => one is { PartitionIndex: 0, LeaderId: >= 0 }) is { } first ? calls.AddressOf(first.LeaderId) : null),
+                (true, calls.AddressOf(partitions.Find(static one => one.PartitionIndex == 0)?.LeaderId ?? -1)),
             var topics => throw Refused(topics.FirstOrDefault()?.ErrorCode),
         };
 

@@ -85,7 +85,7 @@ internal sealed class LedgerAccess : IAsyncDisposable
                 var backup = new ControlBackup(ControlBackup.KnownFormat, options.ControlName, clock.WallMs, copy.Version, 0, secret, copy);
                 var before = ControlRecovery.Begin(folder, options.ControlName, address: null, backup, clock);
                 logger.LogWarning(
-                    "the control ledger lacked {Count} records, and continues with the copy of another control node. It was moved to {Folder}",
+                    "the control ledger lacked {Count} records, and continues with another node's copy. It was moved to {Folder}",
                     lacking, before);
                 store = Open();
             }

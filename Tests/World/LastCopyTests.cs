@@ -95,7 +95,7 @@ public sealed class LastCopyTests
         await using var federation = new TestFederation(RegionPlan.Single("eu"), us) { HasTls = false };
         federation["eu"][1].Settings["broker.properties.log.retention.check.interval.ms"] = 200;
         await federation.StartAsync();
-        var (inEu, inUs) = (new ClientConfig { BootstrapServers = federation.Gateway("eu") }, new ClientConfig { BootstrapServers = kafka.Bootstrap });
+        ClientConfig inEu = new() { BootstrapServers = federation.Gateway("eu") }, inUs = new() { BootstrapServers = kafka.Bootstrap };
         await FedAsync(federation, $"topic create history --home us --mirror eu -p 1 --config {Retention}=1h");
         await WriteAsync(inUs, "demo.local", 1);
 

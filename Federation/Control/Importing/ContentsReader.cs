@@ -71,7 +71,8 @@ internal sealed class ContentsReader
             Excluded = names.Excluded,
             Topics =
             [
-                .. metadata.Topics.Where(static topic => topic is { IsInternal: false, Name: not (null or ClusterStamp.Topic) }).Select(topic =>
+                .. metadata.Topics.Where(static topic => topic is { IsInternal: false, Name: not (null or ClusterStamp.Topic) })
+                    .Select(topic =>
                     new ListedTopic(topic.Name!, topic.Partitions.Count, names.TopicToFederation(topic.Name!) != QualifiedName.Of(names.Tenant, topic.Name!))),
             ],
             Groups = [.. groups.SelectMany(static some => some).Select(group => new ListedGroup(group, names.GroupToFederation(group) != QualifiedName.Of(names.Tenant, group)))],

@@ -329,7 +329,8 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             Unknown = ((mayHaveHadMore ? Unheard(evidence?.Gateways) : null) ?? []).Concat(Aborted(report)).ToArray() is { Length: > 0 } unknown ? unknown : null,
             SilentMs = report.Evidence is LossEvidence.Heartbeat or LossEvidence.None ? evidence?.SilentMs : null,
             Fork = report.Fork is { } fork ? ForkRules.KeyOf(topic, fork) : null,
-            Reason = report is { Loss: Loss.Kept or Loss.Reconciled, Fork.InTopic: not null } ? $"{report.Fork.Region} follows again after `fed moves discard`"
+            Reason = report is { Loss: Loss.Kept or Loss.Reconciled, Fork.InTopic: not null }
+                ? $"{report.Fork.Region} follows again after `fed moves discard`"
                 : report is { IsOpen: true, Rollback: { } rollback } ? $"{report.Home!.Region} has lost data: {rollback.Describe()}" : null,
         };
     }

@@ -125,7 +125,8 @@ public sealed class KafkaHomeCluster : IHomeCluster
     public async Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => bundleCall switch
     {
         LinkRead => await SendAsync(bundleCall, cancel).ConfigureAwait(false),
-        StampCall.Append => await _connector.UseAsync(calls => StampLog.AppendAsync(calls, _run, _clock.WallMs, cancel)).ConfigureAwait(false),
+        StampCall.Append =>
+            await _connector.UseAsync(calls => StampLog.AppendAsync(calls, _run, _clock.WallMs, cancel)).ConfigureAwait(false),
         StampCall.Read read => await _connector.UseAsync(calls => StampLog.ReadAsync(calls, read.Offset, cancel)).ConfigureAwait(false),
         StampCall.ListTopics list => await ListUnmirrored(list.SinceMs, cancel).ConfigureAwait(false),
         _ when GroupCalls.Serves(bundleCall) =>

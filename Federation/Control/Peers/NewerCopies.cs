@@ -65,7 +65,8 @@ internal static class NewerCopies
 
     /// <summary>Sends this process's copy if it continues the ledger of the node that asks.</summary>
     public static async Task AnswerAsync(
-        CopyRequest request, FederationImage copy, ReadOnlyMemory<byte> secret, IServerStreamWriter<GroupsPart> to, CancellationToken cancel)
+        CopyRequest request, FederationImage copy, ReadOnlyMemory<byte> secret, IServerStreamWriter<GroupsPart> to,
+        CancellationToken cancel)
     {
         // Without a generation, the copy cannot show that it has the same history, and processes of release d0d43aa may still run.
         if (secret.IsEmpty || !request.Federation.Span.SequenceEqual(FederationIdentity.Of(secret.Span)) || request.Generation.Length != 16

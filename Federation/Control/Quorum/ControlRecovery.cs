@@ -97,7 +97,10 @@ public static class ControlRecovery
 
         Disk.CreateDirectory(next);
         FederationSecret.Write(next, backup.Secret);
-        var options = new LedgerOptions { Folder = next, Name = "control ledger", NodeId = QuorumOptions.IdOf(node), Endpoint = address?.ToString() ?? "" };
+        var options = new LedgerOptions
+        {
+            Folder = next, Name = "control ledger", NodeId = QuorumOptions.IdOf(node), Endpoint = address?.ToString() ?? "",
+        };
         LedgerHost<FederationCommand, FederationRecord, FederationReply, FederationImage>.Open(options, ledger, new ControlCodec(), NoPeers.Instance, clock, NullLogger.Instance)
             .Dispose();
         File.WriteAllBytes(Path.Combine(next, ControlLog.Name), MovedLog.Of(options.NodeId));

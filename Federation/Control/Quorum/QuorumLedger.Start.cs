@@ -85,7 +85,7 @@ public sealed partial class QuorumLedger
         _reportingOldCopy.Start(ReportOldCopyAsync);
     }
 
-    /// <summary>Gives a recovered ledger the revocations in this node's replica of the former quorum, which an operator has renamed.</summary>
+    /// <summary>Gives a recovered ledger the revocations in this node's renamed replica of the former quorum.</summary>
     private async Task<TimeSpan> ReportOldCopyAsync(CancellationToken cancel)
     {
         if (ControlRecovery.ReadIfAny(_options.Folder + ControlRecovery.OldSuffix, Secret!, _clock) is { } copy

@@ -126,8 +126,9 @@ public static class TopicChecks
             var finding = LossOpen(topic.ClusterName, region, rollback, close);
             return topic.Home != region || topic.Mirrors.IsEmpty || !topic.HasDoubtfulStart() ? finding : finding with
             {
-                Remedy = $"If an old retention has deleted records in {region}, first move the home with `fed topic move {Arguments(topic)} "
-                    + $"--to {topic.Mirrors[0]}`: the mirrors keep them until the report is closed. {finding.Remedy}",
+                Remedy = $"If an old retention has deleted records in {region}, first move the home with "
+                    + $"`fed topic move {Arguments(topic)} --to {topic.Mirrors[0]}`: the mirrors keep them until the report is closed. "
+                    + finding.Remedy,
             };
         }
 

@@ -18,7 +18,7 @@ public sealed record FederationImage
     /// <summary>See <see cref="Recovery.LedgerHistory"/>.</summary>
     public ImmutableArray<Recovery.LedgerStamp> Generations { get; init; } = [];
 
-    /// <summary>How far the generations went that this ledger has lost, as copies have reported. See <see cref="Recovery.LostChanges"/>.</summary>
+    /// <summary>The ends of the generations that this ledger has lost. See <see cref="Recovery.LostChanges"/>.</summary>
     public ImmutableArray<Recovery.LedgerStamp> LostGenerations { get; init; } = [];
 
     /// <summary>The last changes that may have taken access away, oldest first.</summary>

@@ -24,7 +24,7 @@ public abstract partial record FederationRecord
     /// <summary>A cluster lacks records that it has had, and continues in another incarnation.</summary>
     public sealed record ClusterLostData(string Cluster, string Region, int Incarnation) : FederationRecord;
 
-    /// <summary>The ledger has lost some generations, up to these stamps. It repeats their changes of access, and ends these sessions.</summary>
+    /// <summary>The ledger has lost generations up to these ends. See <see cref="Recovery.LostChanges"/>.</summary>
     public sealed record LostChangesNoted(
         IReadOnlyList<Recovery.LedgerStamp> Ends,
         IReadOnlyList<Recovery.AccessChange> Changes,
@@ -35,14 +35,15 @@ public abstract partial record FederationRecord
     }
 
     /// <summary>A cluster has a new stamp. With a rollback, the topics with their homes there get loss reports.</summary>
-    public sealed record StampNoted(string Cluster, string Region, Recovery.ClusterStamp Stamp, Recovery.Rollback? Rollback) : FederationRecord
+    public sealed record StampNoted(string Cluster, string Region, Recovery.ClusterStamp Stamp, Recovery.Rollback? Rollback)
+        : FederationRecord
     {
         internal override bool NeedsSafeDefaults => true;
     }
 
     /// <inheritdoc cref="FederationCommand.NoteLocalLosses"/>
-    public sealed record LocalLossesNoted(string Cluster, string Region, Recovery.Rollback Rollback, IReadOnlyList<string> Topics, bool IsLast)
-        : FederationRecord
+    public sealed record LocalLossesNoted(
+        string Cluster, string Region, Recovery.Rollback Rollback, IReadOnlyList<string> Topics, bool IsLast) : FederationRecord
     {
         internal override bool NeedsSafeDefaults => true;
     }

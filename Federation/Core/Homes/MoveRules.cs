@@ -338,7 +338,8 @@ internal static class MoveRules
             // A mirror on Apache Kafka can reach these offsets with a client's records. Only the old home's return shows that.
             IsFenced = evidence.IsFenced && evidence.Ranges.All(IsFencedAt) && !topic.Mirrors.Any(topic.IsOnKafka),
             Incarnation = topic.IsStartUnknown ? null : image.ClusterOf(topic.Home, topic.Tenant).Incarnation,
-            StampMs = image.ClusterStamps.GetValueOrDefault(image.PlacementOf(topic.Home, topic.Tenant.Name))?.Stamps.FirstOrDefault()?.AtMs,
+            StampMs = image.ClusterStamps.GetValueOrDefault(image.PlacementOf(topic.Home, topic.Tenant.Name))
+                ?.Stamps.FirstOrDefault()?.AtMs,
             Gateways = evidence.Gateways?.HomeSince == topic.HomeSince ? evidence.Gateways : null,
         };
     }

@@ -83,7 +83,7 @@ public static class RepairRules
         && SettingsVersion.Of(image, topic, own)?.IsBefore(topic.SettingsVersion) == true
             ? Restore(topic, $"the cluster of {region} had older settings of the topic than the control ledger") : null;
 
-    /// <summary>The repair of a home whose cluster lacks its stamp. <see cref="WhyBehind"/> decides about one that lacks the topic.</summary>
+    /// <summary>The repair of a home whose cluster lacks its stamp. <see cref="WhyBehind"/> decides if it lacks the topic.</summary>
     internal static FederationCommand? RepairOfRollback(FederatedTopic topic, RegionId region, ReplicaState? own) =>
         topic.Home == region && own is not null && !topic.IsStartUnknown && topic.AwaitsRestore()
             ? Restore(topic, $"the cluster of {region} had old disks") : null;

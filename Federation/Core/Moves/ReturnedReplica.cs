@@ -83,7 +83,7 @@ internal sealed class ReturnedReplica(RegionMachine machine, MemberState replica
             yield return note;
             if (note.Result.Error is not (FederationError.None or FederationError.NotFound))
             {
-                yield return new Fail($"the control ledger cannot note that {region} has lost records of {_topic.Name}: {note.Result.Message}");
+                yield return new Fail($"the control ledger cannot note that {region} has lost records: {note.Result.Message}");
             }
         }
     }

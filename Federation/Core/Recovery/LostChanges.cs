@@ -96,7 +96,8 @@ internal static class LostChanges
         var (kind, tenant, _, name, _) = change.Subject;
         if (kind == AccessKind.SignInRule && image.SignInRules.ContainsKey(name))
         {
-            return image with { SignInRules = change.Rule is { } rule ? image.SignInRules.SetItem(name, rule) : image.SignInRules.Remove(name) };
+            var rules = image.SignInRules;
+            return image with { SignInRules = change.Rule is { } rule ? rules.SetItem(name, rule) : rules.Remove(name) };
         }
 
         if (AccountOf(image, change.Subject) is not { } account)

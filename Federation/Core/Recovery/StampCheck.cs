@@ -108,7 +108,8 @@ internal sealed class StampCheck(RegionMachine machine)
         var (image, endSum) = (machine.Image, _endSum);
         var known = image.StampsOf(Cluster);
         var hasChanged = known.Stamps.Length != 1 || endSum != _stampedEndSum || !ReferenceEquals(image.Topics, _stampedTopics);
-        if (machine.HasSafeDefaults && (hasChanged || machine.Now - _stampedAt >= IdleInterval) && StampRules.NeedsStamps(image, machine.Region))
+        if (machine.HasSafeDefaults && (hasChanged || machine.Now - _stampedAt >= IdleInterval)
+            && StampRules.NeedsStamps(image, machine.Region))
         {
             var attempt = All.One(Run(Cluster, known.Stamps, advances: true)) with { MayFail = true };
             yield return attempt;

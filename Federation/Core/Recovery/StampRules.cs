@@ -15,7 +15,7 @@ internal static class StampRules
     public static RememberedStamps StampsOf(this FederationImage image, string cluster) =>
         image.ClusterStamps.GetValueOrDefault(cluster, RememberedStamps.None);
 
-    /// <summary>An import changes nothing on its cluster. So an imported cluster gets its first stamp when one of its topics gets a mirror.</summary>
+    /// <summary>An import changes nothing on its cluster. So that gets its first stamp when one of its topics gets a mirror.</summary>
     /// <param name="image">That of the cluster.</param>
     public static bool NeedsStamps(FederationImage image, RegionId region) => image.FindCluster(image.ViewedCluster(region)) switch
     {
@@ -25,7 +25,7 @@ internal static class StampRules
             || image.Topics.Values.Any(topic => topic.Home == region && topic is { Mirrors.IsEmpty: false, IsSchemaLog: false }),
     };
 
-    /// <summary>Whether the home's cluster was rolled back, and the topic has not got its settings and its mirrors' records back yet.</summary>
+    /// <summary>Whether the home's cluster was rolled back, and the topic has not got its settings and records back yet.</summary>
     public static bool AwaitsRestore(this FederatedTopic topic) => !topic.EarlierLosses.IsEmpty && topic.EarlierLosses.Any(facts =>
         facts.NeedsRestore && facts.Home.Region == topic.Home && facts.FencingEpoch >= topic.HomeSince);
 
@@ -104,8 +104,10 @@ internal static class StampRules
         return noted.IsLast ? With(image, noted.Cluster, image.StampsOf(noted.Cluster) with { Unlisted = null }) : image;
     }
 
-    public static TenantAccount Apply(TenantAccount account, FederationRecord.LocalLossClosed closed) =>
-        account with { LocalLosses = account.LocalLosses.RemoveAll(loss => loss.Topic == closed.Topic && loss.Region.Name == closed.Region) };
+    public static TenantAccount Apply(TenantAccount account, FederationRecord.LocalLossClosed closed) => account with
+    {
+        LocalLosses = account.LocalLosses.RemoveAll(loss => loss.Topic == closed.Topic && loss.Region.Name == closed.Region),
+    };
 
     /// <summary>Adds a stamp from a lost copy of the ledger. The ledger may have been rolled back together with the cluster.</summary>
     public static FederationImage Remember(FederationImage image, string cluster, ClusterStamp stamp) =>

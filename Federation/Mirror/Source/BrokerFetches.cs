@@ -36,7 +36,7 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
 
     public DnsEndPoint Address => broker;
 
-    /// <summary>See <see cref="Federation.Clusters.StampLog.RequireAsync"/>. A rollback ends all connections, so each one is checked once.</summary>
+    /// <summary>See <see cref="Federation.Clusters.StampLog.RequireAsync"/>. Once for each connection: a rollback ends them.</summary>
     public Func<Task<bool>> CheckDisks { get; init; } = static () => Task.FromResult(true);
 
     /// <summary>Sends a fetch and takes the answer apart. Never throws; the input says what went wrong.</summary>

@@ -37,7 +37,8 @@ internal sealed class SourceLoop : IAsyncDisposable
         var (destination, hasTransactions) = (route.Destination.Region, agreed.Version > LinkService.VersionWithoutTransactions);
         (_options, _connections) = (options, new(options, agreed));
         _cluster = new(
-            options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions)
+            options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes,
+            hasTransactions)
         {
             StampsFor = StampsFor,
         };

@@ -53,7 +53,8 @@ internal static partial class Disks
 
     /// <summary>Whether one of the brokers has a stamp.</summary>
     public static bool HaveStamp(IEnumerable<Machine> brokers, ClusterStamp stamp) => brokers.SelectMany(FoldersOf)
-        .Where(static folder => Path.GetFileName(folder) == $"{ClusterStamp.Topic}-0").SelectMany(static folder => Directory.GetFiles(folder, "*.log"))
+        .Where(static folder => Path.GetFileName(folder) == $"{ClusterStamp.Topic}-0")
+        .SelectMany(static folder => Directory.GetFiles(folder, "*.log"))
         .Any(file => Encoding.Latin1.GetString(File.ReadAllBytes(file)).Contains($"{stamp.Run:N} {stamp.AtMs}", StringComparison.Ordinal));
 
     public static IEnumerable<int> RecordsIn(string folder) => Directory.GetFiles(folder, "*.log", SearchOption.AllDirectories)

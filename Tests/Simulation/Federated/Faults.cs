@@ -189,7 +189,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
     }
 
     /// <summary>`fed control backup`, and later `fed control recover`.</summary>
-    /// <param name="hasLostFolder">Then only other processes have the later changes, and the control node has to take their copy over.</param>
+    /// <param name="hasLostFolder">Then the control node has to take the copy of another one over.</param>
     private async Task RestoreLedgerAsync(Machine machine, int ageMs, bool hasLostFolder)
     {
         var (folder, leaked) = (Path.Combine(machine.Folder, "control"), await _leaked!);

@@ -6,7 +6,7 @@ using static Tests.Unit.Homes.OrdersLedger;
 
 namespace Tests.Unit.Homes;
 
-/// <summary>The cluster of eu gets stamps. It is the home of orders, of a topic without a mirror, and of one that a client has created.</summary>
+/// <summary>The cluster of eu has orders, a federated topic without a mirror, and one that a client has created.</summary>
 public sealed class StampRulesTests
 {
     private readonly OrdersLedger _ledger = new();

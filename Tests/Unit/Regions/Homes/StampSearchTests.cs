@@ -60,7 +60,8 @@ public sealed class StampSearchTests(ITestOutputHelper output)
             yield return ($"check {check.Number} fails", others);
             if (check is { Advances: false, Answers.IsEmpty: true })
             {
-                yield return ("a read is behind", others with { Running = [.. others.Running, check with { Answers = [new StoredStamp(null, 0)] }] });
+                var behind = check with { Answers = [new StoredStamp(null, 0)] };
+                yield return ("a read is behind", others with { Running = others.Running.Add(behind) });
             }
         }
 
@@ -199,7 +200,8 @@ public sealed class StampSearchTests(ITestOutputHelper output)
             [
                 Text(Log), Text(Snapshot), Text(Remembered), Text(Reported), Text(Ledger), Text(Backup), Text(LostCopy),
                 $"{Begun} {Appended} {ClusterSteps} {LedgerSteps} {HasReport} {HasLostStamps}",
-                .. Running.Select(static one => $"{Text(one.Remembered)} {one.Advances} {string.Join(',', one.Answers.Select(Answer))}").Order(),
+                .. Running.Select(static one => $"{Text(one.Remembered)} {one.Advances} {string.Join(',', one.Answers.Select(Answer))}")
+                    .Order(),
             ]);
 
         private static string Answer(object answer) => answer is StoredStamp read ? $"r{read.Stamp?.AtMs}" : Text([(ClusterStamp)answer]);

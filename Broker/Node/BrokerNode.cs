@@ -424,7 +424,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         }
         else
         {
-            await Cluster.ServeAsync(Partitions, cancel).ConfigureAwait(false);
+            await Cluster.ServeAsync(Partitions, LogDirectoryOf(Options), cancel).ConfigureAwait(false);
             _ = StopWhenNecessaryAsync(Cluster);
         }
 

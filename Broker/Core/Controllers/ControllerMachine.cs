@@ -27,6 +27,7 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
     private static readonly TimeSpan GraceOfFormerController = TimeSpan.FromMilliseconds(800);
 
     private readonly Dictionary<int, LastHeartbeat> _heartbeats = [];
+    private readonly SortedDictionary<int, BrokerLogs> _logs = [];
 
     // The registrations for which a change is under way.
     private readonly HashSet<(int NodeId, long BrokerEpoch)> _changing = [];
@@ -66,9 +67,19 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
         }
     }
 
-    /// <summary>Adds to a command what only the controller knows, before the ledger decides it. Changes nothing.</summary>
-    public ClusterCommand Complete(ClusterCommand command, Now now) =>
-        command is ClusterCommand.RegisterBroker register ? register with { IsOtherAlive = _sessions.IsAlive(register.Broker.NodeId, now.Monotonic) } : command;
+    /// <summary>Adds to a command what only the controller knows, before the ledger decides it. Remembers the logs that it reports.</summary>
+    public ClusterCommand Complete(ClusterCommand command, Now now)
+    {
+        if (command is ClusterCommand.ElectLongestLogs { Reports: [var report] })
+        {
+            _logs[report.NodeId] = report;
+            return new ClusterCommand.ElectLongestLogs([.. _logs.Values]);
+        }
+
+        return command is ClusterCommand.RegisterBroker register
+            ? register with { IsOtherAlive = _sessions.IsAlive(register.Broker.NodeId, now.Monotonic) }
+            : command;
+    }
 
     private BrokerHeartbeatResponse Hear(ControllerInput.Heartbeat input, Instant now, Outbox<ControllerEffect> outbox)
     {

@@ -35,10 +35,11 @@ public abstract partial record ClusterCommand
     /// </summary>
     public sealed record LeavePartitions(int BrokerId, long BrokerEpoch, IReadOnlyList<PartitionReference> Partitions) : ClusterCommand;
 
-    /// <summary>
-    /// A broker that starts has found replicas with more records than its own. They become eligible in its place. Reply: <see cref="ClusterReply.Partitions"/>.
-    /// </summary>
-    public sealed record YieldPartitions(int BrokerId, long BrokerEpoch, IReadOnlyList<PartitionYield> Partitions) : ClusterCommand;
+    /// <summary>A broker has stored its next stamp. Reply: <see cref="ClusterReply.Done"/>.</summary>
+    public sealed record StampBroker(int NodeId, BrokerStamp Stamp) : ClusterCommand;
+
+    /// <summary>See <see cref="LongestLogs"/>. The controller adds the other brokers' reports. Reply: <see cref="ClusterReply.Done"/>.</summary>
+    public sealed record ElectLongestLogs(IReadOnlyList<BrokerLogs> Reports) : ClusterCommand;
 
     /// <summary>
     /// Raises the leader epochs of mirrored partitions: their batches keep the source's epochs, which can be higher than the local leader's. Reply:
@@ -56,7 +57,11 @@ public abstract partial record ClusterCommand
 /// <summary>What a broker sends when it registers.</summary>
 /// <param name="ClusterId">The cluster id in the broker's data directory; it must be this cluster's.</param>
 public sealed record BrokerRegistration(
-    string ClusterId, int NodeId, Guid IncarnationId, Guid DirectoryId, ImmutableArray<BrokerEndPoint> EndPoints, string? Rack);
+    string ClusterId, int NodeId, Guid IncarnationId, Guid DirectoryId, ImmutableArray<BrokerEndPoint> EndPoints, string? Rack)
+{
+    /// <summary>The stamp that the process has found on its disk.</summary>
+    public BrokerStamp Stamp { get; init; }
+}
 
 /// <summary>A change of a registered broker's state.</summary>
 public enum BrokerChange
@@ -73,9 +78,6 @@ public enum BrokerChange
 
 /// <summary>A partition, identified by topic id and index.</summary>
 public readonly record struct PartitionReference(Guid TopicId, int Partition);
-
-/// <summary>A replica that has more records of a partition. Refused if the partition has changed, or that replica's broker has restarted, since they were compared.</summary>
-public sealed record PartitionYield(Guid TopicId, int Partition, int PartitionEpoch, InSyncReplica Successor);
 
 /// <summary>The lowest leader epoch that the partition's next leader may have.</summary>
 public readonly record struct LeaderEpochFloor(Guid TopicId, int Partition, int AtLeast);

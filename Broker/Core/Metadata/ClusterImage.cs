@@ -23,6 +23,9 @@ public sealed record ClusterImage
     /// <summary>All registered brokers, fenced ones included, by node id.</summary>
     public ImmutableSortedDictionary<int, BrokerImage> Brokers { get; init; } = ImmutableSortedDictionary<int, BrokerImage>.Empty;
 
+    /// <summary>The last stamp of each broker, by node id.</summary>
+    public ImmutableSortedDictionary<int, BrokerStamp> Stamps { get; init; } = ImmutableSortedDictionary<int, BrokerStamp>.Empty;
+
     /// <summary>The number of records that led to this image.</summary>
     public long Version { get; init; }
 

@@ -24,8 +24,9 @@ public sealed partial class ClusterLedger
             ClusterRecord.PartitionChanged changed => With(changed.TopicId, topic => WithPartitions(topic, [changed])),
             ClusterRecord.BrokerRegistered { Broker: var broker } => WithBroker(broker),
             ClusterRecord.BrokerChanged changed => WithBroker(changed),
+            ClusterRecord.BrokerStamped stamped => Image with { Stamps = Image.Stamps.SetItem(stamped.NodeId, stamped.Stamp) },
             ClusterRecord.BrokerRemoved removed => Image.Brokers.GetValueOrDefault(removed.NodeId)?.BrokerEpoch == removed.BrokerEpoch
-                ? Image with { Brokers = Image.Brokers.Remove(removed.NodeId) }
+                ? Image with { Brokers = Image.Brokers.Remove(removed.NodeId), Stamps = Image.Stamps.Remove(removed.NodeId) }
                 : Image,
             ClusterRecord.ConfigChanged changed => WithConfig(changed),
             ClusterRecord.MirrorFenced fenced => WithMirror(fenced.TopicId, null, fenced.FencingEpoch),
@@ -124,6 +125,11 @@ public sealed partial class ClusterLedger
         foreach (var broker in image.Brokers.Values)
         {
             yield return new ClusterRecord.BrokerRegistered(broker);
+        }
+
+        foreach (var (nodeId, stamp) in image.Stamps)
+        {
+            yield return new ClusterRecord.BrokerStamped(nodeId, stamp);
         }
 
         foreach (var id in image.DeletedTopics)

@@ -74,8 +74,20 @@ public sealed partial class ClusterLedger
 
         // A new directory has none of the records that the broker acknowledged before. The directory of a former single broker had no id.
         var lostAll = present is not null && present.DirectoryId != broker.DirectoryId && present.DirectoryId != Guid.Empty;
-        TakeOutOfService(broker.NodeId, register.KeptRecords && !lostAll ? null : broker.NodeId, lostAll, records);
+        var remembered = Image.Stamps.GetValueOrDefault(broker.NodeId);
+        var isOldDisk = broker.Stamp.IsBehind(Bug == StampBug.RunIgnored ? remembered with { Run = broker.Stamp.Run } : remembered)
+            && !(Bug == StampBug.CounterIgnored && broker.Stamp.Run == remembered.Run);
+        TakeOutOfService(broker.NodeId, register.KeptRecords && !lostAll && !isOldDisk ? null : broker.NodeId, lostAll, records);
         return new(records, new ClusterReply.Registered(ErrorCode.None, null, epoch));
+    }
+
+    /// <summary>A late request of a process that has ended changes nothing: the broker may have another disk by now.</summary>
+    private Decision<ClusterRecord, ClusterReply> Stamp(ClusterCommand.StampBroker command)
+    {
+        var (nodeId, stamp) = command;
+        var isNext = Image.Brokers.GetValueOrDefault(nodeId) is { } broker
+            && stamp == Image.Stamps.GetValueOrDefault(nodeId).Next(broker.IncarnationId);
+        return new(isNext ? [new ClusterRecord.BrokerStamped(nodeId, stamp)] : [], new ClusterReply.Done(ErrorCode.None));
     }
 
     private Decision<ClusterRecord, ClusterReply> ChangeBroker(ClusterCommand.ChangeBroker change)

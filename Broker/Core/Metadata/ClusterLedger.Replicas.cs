@@ -95,15 +95,6 @@ public sealed partial class ClusterLedger
             return (ErrorCode.None, next.Leader == PartitionImage.NoLeader ? partition : next);
         });
 
-    private Decision<ClusterRecord, ClusterReply> YieldPartitions(ClusterCommand.YieldPartitions command) => ChangePartitions(
-        command.BrokerId, command.BrokerEpoch, command.Partitions, yielded => (yielded.TopicId, yielded.Partition), (topic, partition, yielded, view) =>
-        {
-            var (successor, successorEpoch) = yielded.Successor;
-            return yielded.PartitionEpoch != partition.PartitionEpoch ? (ErrorCode.InvalidUpdateVersion, partition)
-                : !partition.Replicas.Contains(successor) || Image.Brokers.GetValueOrDefault(successor)?.BrokerEpoch != successorEpoch ? (ErrorCode.IneligibleReplica, partition)
-                : (ErrorCode.None, LeaderElection.Replace(partition, command.BrokerId, successor, RulesOf(topic, view, Image.IsActive)));
-        });
-
     private Decision<ClusterRecord, ClusterReply> RaiseLeaderEpochs(ClusterCommand.RaiseLeaderEpochs raise) => ChangePartitions(
         raise.BrokerId, raise.BrokerEpoch, raise.Partitions, floor => (floor.TopicId, floor.Partition), (topic, partition, floor, _) =>
         {

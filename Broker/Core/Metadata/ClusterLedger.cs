@@ -21,6 +21,8 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
     /// <summary>Everything applied so far.</summary>
     public ClusterImage Image { get; private set; } = ClusterImage.Empty;
 
+    internal StampBug Bug { get; init; }
+
     private BrokerConfigView View => new(_static, Image);
 
     /// <summary>Decides a command. Never changes anything.</summary>
@@ -41,7 +43,8 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
         ClusterCommand.RemoveBroker remove => RemoveBroker(remove),
         ClusterCommand.AlterPartitions alter => AlterPartitions(alter),
         ClusterCommand.LeavePartitions leave => LeavePartitions(leave),
-        ClusterCommand.YieldPartitions yielded => YieldPartitions(yielded),
+        ClusterCommand.StampBroker stamp => Stamp(stamp),
+        ClusterCommand.ElectLongestLogs elect => new(LongestLogs.Elect(Image, elect.Reports, Bug), new ClusterReply.Done(ErrorCode.None)),
         ClusterCommand.ReassignPartitions reassign => ReassignPartitions(reassign),
         ClusterCommand.ElectLeaders elect => ElectLeaders(elect),
         ClusterCommand.RaiseLeaderEpochs raise => RaiseLeaderEpochs(raise),

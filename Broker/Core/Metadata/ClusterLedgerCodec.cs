@@ -10,8 +10,9 @@ public sealed class ClusterLedgerCodec(StaticBrokerConfigs configs) : ILedgerCod
 {
     public int Level => FeatureRules.MetadataLevel;
 
-    /// <summary>The level of release d0d43aa.</summary>
-    public int OldestLevel => 4;
+    public int OldestLevel => FeatureRules.FeaturesLevel;
+
+    public int LevelOf(ClusterRecord record) => record is ClusterRecord.BrokerStamped ? 5 : 1;
 
     public void WriteRecord(IBufferWriter<byte> to, ClusterRecord record) => ClusterRecordCodec.Write(to, record);
 

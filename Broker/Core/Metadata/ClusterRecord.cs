@@ -51,6 +51,9 @@ public abstract record ClusterRecord
     /// <summary>A registered broker was fenced, unfenced, or has begun to shut down.</summary>
     public sealed record BrokerChanged(int NodeId, long BrokerEpoch, bool IsFenced, bool IsShuttingDown) : ClusterRecord;
 
+    /// <summary>A broker has stored this stamp.</summary>
+    public sealed record BrokerStamped(int NodeId, BrokerStamp Stamp) : ClusterRecord;
+
     /// <summary>A broker was removed from the cluster.</summary>
     public sealed record BrokerRemoved(int NodeId, long BrokerEpoch) : ClusterRecord;
 

@@ -27,6 +27,12 @@ internal static partial class ClusterRecordCodec
                 WriteInt64(to, changed.BrokerEpoch);
                 WriteByte(to, FlagsOf(changed.IsFenced, changed.IsShuttingDown));
                 break;
+            case ClusterRecord.BrokerStamped stamped:
+                WriteByte(to, BrokerStamped);
+                WriteNumber(to, (ulong)stamped.NodeId);
+                WriteId(to, stamped.Stamp.Run);
+                WriteInt64(to, stamped.Stamp.Counter);
+                break;
             case ClusterRecord.BrokerRemoved removed:
                 WriteByte(to, BrokerRemoved);
                 WriteNumber(to, (ulong)removed.NodeId);
@@ -67,6 +73,8 @@ internal static partial class ClusterRecordCodec
             case BrokerChanged:
                 var (nodeId, epoch, flags) = (ReadInt32(ref from), ReadInt64(ref from), ReadByte(ref from));
                 return new ClusterRecord.BrokerChanged(nodeId, epoch, (flags & IsFenced) != 0, (flags & IsShuttingDown) != 0);
+            case BrokerStamped:
+                return new ClusterRecord.BrokerStamped(ReadInt32(ref from), new(ReadId(ref from), ReadInt64(ref from)));
             case BrokerRemoved:
                 return new ClusterRecord.BrokerRemoved(ReadInt32(ref from), ReadInt64(ref from));
             case TopicPlaced:

@@ -27,6 +27,7 @@ internal static partial class ClusterRecordCodec
     private const byte PartitionChanged = 15;
     private const byte HomeAltered = 32;
     private const byte FeatureChanged = 33;
+    private const byte BrokerStamped = 34;
 
     /// <summary>Appends a record.</summary>
     public static void Write(IBufferWriter<byte> to, ClusterRecord record)

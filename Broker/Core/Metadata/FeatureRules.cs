@@ -10,7 +10,10 @@ public static class FeatureRules
     /// The highest level of the metadata log that this version reads. Nodes report what they read with each fetch of that log. The quorum raises its level once all do,
     /// and refuses older nodes from then on.
     /// </summary>
-    public const int MetadataLevel = 4;
+    public const int MetadataLevel = 5;
+
+    /// <summary>The level of release d0d43aa, which reads all features.</summary>
+    public const int FeaturesLevel = 4;
 
     private const sbyte Upgrade = 1;
     private const sbyte UnsafeDowngrade = 3;

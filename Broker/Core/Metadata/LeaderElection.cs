@@ -61,7 +61,7 @@ internal static class LeaderElection
         PartitionEpoch = partition.PartitionEpoch + 1,
     };
 
-    /// <summary>The state in which all replicas have stopped at once. If none of the complete ones returns with its records, <paramref name="lastResort"/> is elected.</summary>
+    /// <summary>The state in which all replicas have stopped at once. If no complete one returns with its records, the longest log is elected.</summary>
     public static PartitionImage Stopped(PartitionImage partition, int lastResort) => partition with
     {
         Leader = PartitionImage.NoLeader,
@@ -72,16 +72,9 @@ internal static class LeaderElection
         PartitionEpoch = partition.PartitionEpoch + 1,
     };
 
-    /// <summary>The state in which a replica with more records takes another one's place among those that can be elected without being in the ISR.</summary>
-    public static PartitionImage Replace(PartitionImage partition, int replica, int successor, ElectionRules rules)
-    {
-        NodeList Replaced(NodeList nodes) => nodes.Contains(replica)
-            ? NodeList.Of(partition.Replicas.Where(id => id != replica && (id == successor || nodes.Contains(id))))
-            : nodes;
-
-        var next = partition with { Eligible = Replaced(partition.Eligible).Except(partition.InSync), LastKnownEligible = Replaced(partition.LastKnownEligible) };
-        return next == partition ? partition : Settle(next, next, rules) with { PartitionEpoch = partition.PartitionEpoch + 1 };
-    }
+    /// <summary>The state in which this replica leads a partition that has no complete one.</summary>
+    public static PartitionImage Appoint(PartitionImage partition, int leader) =>
+        Settle(partition, partition, new(id => id == leader, MinInSync: 1, AllowsUnclean: true));
 
     /// <summary>Once every added replica is in sync, the removed replicas are dropped (KIP-455).</summary>
     private static PartitionImage CompleteReassignment(PartitionImage partition)
@@ -148,13 +141,8 @@ internal static class LeaderElection
             }
         }
 
-        // The last leader had every committed record. After a crash it may lack the newest ones, but the other replicas may lack more.
-        if (partition is { InSync.IsEmpty: true, Eligible.IsEmpty: true, LastKnownEligible.Count: 1 } && rules.IsActive(partition.LastKnownEligible[0]))
-        {
-            return LedUncleanlyBy(partition, partition.LastKnownEligible[0]);
-        }
-
-        if (kind == ElectionKind.Unclean || rules.AllowsUnclean)
+        // The only replica has the longest log, even if it has lost records. Several replicas have to report theirs (LongestLogs).
+        if (kind == ElectionKind.Unclean || rules.AllowsUnclean || partition is { Replicas.Count: 1, LastKnownEligible.Count: 1 })
         {
             foreach (var id in partition.Replicas.Span)
             {

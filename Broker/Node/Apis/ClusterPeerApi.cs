@@ -6,12 +6,9 @@ using Protocol.Wire.Messages;
 
 namespace Broker.Node.Apis;
 
-/// <summary>Private: receives the messages of the metadata log's quorum from other brokers of the cluster, and tells those that start where its logs end.</summary>
+/// <summary>Private: receives the messages of the metadata log's quorum from other brokers of the cluster.</summary>
 internal sealed class ClusterPeerApi(ClusterMember member) : Api<ClusterPeerRequest, ClusterPeerResponse>
 {
-    /// <summary>Opening logs after a crash can take long. After this time, the sender learns that it has to wait.</summary>
-    internal static readonly TimeSpan OpenLimit = TimeSpan.FromSeconds(1);
-
     protected override ValueTask<ClusterPeerResponse?> HandleAsync(RequestContext context, ClusterPeerRequest request)
     {
         if (request.ClusterId != member.ClusterId)
@@ -30,11 +27,6 @@ internal sealed class ClusterPeerApi(ClusterMember member) : Api<ClusterPeerRequ
             return Refused(ErrorCode.InconsistentVoterSet, why);
         }
 
-        if (request.Logs.Count > 0)
-        {
-            return ReportLogsAsync(request.Logs);
-        }
-
         if (request.Message.IsEmpty)
         {
             return new(new ClusterPeerResponse { HasMetadata = member.HasMetadata });
@@ -43,19 +35,6 @@ internal sealed class ClusterPeerApi(ClusterMember member) : Api<ClusterPeerRequ
         return member.Host is { } host
             ? AnswerAsync(host.AnswerAsync, RaftMessageCodec.Read(request.Message.Span), context.Closed)
             : Refused(ErrorCode.RequestTimedOut, "The broker has not joined the quorum yet.");
-    }
-
-    private async ValueTask<ClusterPeerResponse?> ReportLogsAsync(List<ClusterPeerRequest.ComparedLog> question)
-    {
-        var starting = new ClusterPeerResponse { IsStarting = true };
-        try
-        {
-            return member.Logs is { } logs ? await Task.Run(() => logs.Answer(question)).WaitAsync(OpenLimit).ConfigureAwait(false) : starting;
-        }
-        catch (TimeoutException)
-        {
-            return starting;
-        }
     }
 
     private static async ValueTask<ClusterPeerResponse?> AnswerAsync(

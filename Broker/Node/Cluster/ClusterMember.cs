@@ -38,10 +38,11 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     private readonly NodeConnections _connections;
     private readonly QuorumPeers _peers;
     private readonly IReadOnlyList<NodeAddress> _others;
+    private readonly CancellationTokenSource _leaving = new();
     private volatile Host? _host;
     private volatile QuorumMetadataStore? _store;
     private volatile Controller? _controller;
-    private volatile ReplicaLogs? _logs;
+    private Task _reporting = Task.CompletedTask;
     private BrokerLifecycle? _lifecycle;
     private string? _waitsFor;
 
@@ -71,9 +72,6 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
     /// <summary>This broker's controller, active while the broker leads the metadata log; null before the broker has joined.</summary>
     public Controller? Controller => _controller;
-
-    /// <summary>The broker's logs; null before it has registered and found them.</summary>
-    public ReplicaLogs? Logs => _logs;
 
     /// <inheritdoc cref="BrokerLifecycle.HasController"/>
     public bool HasController => _lifecycle?.HasController != false;
@@ -181,7 +179,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     public async Task RegisterAsync(BrokerRegistration registration, string logDirectory, bool keptRecords, CancellationToken cancel)
     {
         var directoryId = LogDirectoryId.Claim(_options.DataDirectory, logDirectory, _host!.Key.Directory, out var isLost);
-        if (isLost)
+        registration = registration with { Stamp = DiskReports.ReadStamp(logDirectory) };
+        if (isLost || registration.Stamp.IsBehind(_host.Image.Stamps.GetValueOrDefault(NodeId)))
         {
             LogLost(_options.Logger, logDirectory);
         }
@@ -215,13 +214,14 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Compares the logs with other replicas, and then tells the controller that the broker can serve clients. Completes when the controller has unfenced it. Throws
+    /// Stamps the disk, and then tells the controller that the broker can serve clients. Completes when the controller has unfenced it. Throws
     /// <see cref="BrokerStartException"/> if this process must stop before that (<see cref="UntilItMustStopAsync"/>).
     /// </summary>
-    public async Task ServeAsync(PartitionTable partitions, CancellationToken cancel)
+    public async Task ServeAsync(PartitionTable partitions, string logDirectory, CancellationToken cancel)
     {
-        var logs = _logs = new ReplicaLogs(partitions);
-        await new LogComparisonRounds(this, _store!, _options).RunAsync(logs, StartTimeout, cancel).ConfigureAwait(false);
+        var reports = new DiskReports(_store!, partitions, logDirectory);
+        await reports.ReportAsync(cancel).ConfigureAwait(false);
+        _reporting = reports.RunAsync(_options.Clock, _leaving.Token);
         var (serving, stopping) = (_lifecycle!.ServeAsync(cancel), UntilItMustStopAsync());
         if (await Task.WhenAny(serving, stopping).ConfigureAwait(false) == stopping)
         {
@@ -251,6 +251,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     public async Task LeaveAsync()
     {
         await (_lifecycle?.LeaveAsync(LeaveTimeout) ?? Task.CompletedTask).ConfigureAwait(false);
+        await _leaving.CancelAsync().ConfigureAwait(false);
+        await _reporting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // The node may lead the metadata log until it is disposed. Without listeners it hears no heartbeats, so its controller would fence the healthy brokers.
         _controller?.Dispose();
@@ -258,6 +260,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _leaving.Dispose();
         _lifecycle?.Dispose();
         _controller?.Dispose();
         if (_store is { } store)
@@ -403,7 +406,9 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The logs in {Folder} are gone, or their disk is not mounted. The broker copies them from other brokers.")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The logs in {Folder} are gone or an older copy, or their disk is not mounted. The broker copies them from other brokers.")]
     private static partial void LogLost(ILogger logger, string folder);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Reason}")]

@@ -88,9 +88,9 @@ internal sealed partial class Controller : IDisposable
         var (leaderId, isLeader) = (status.Leader?.Key.Id ?? -1, status.Role == RaftRole.Leader);
         _store.NoteController(leaderId);
         long? balanceSeconds = settings.Bool("auto.leader.rebalance.enable") ? settings.Long("leader.imbalance.check.interval.seconds") : null;
-        int[]? upgraded = status.Level < FeatureRules.MetadataLevel
+        int[]? upgraded = status.Level < FeatureRules.FeaturesLevel
             ? null
-            : [status.NodeId, .. status.Replicas.Where(static replica => replica.Level >= FeatureRules.MetadataLevel).Select(static replica => replica.NodeId)];
+            : [status.NodeId, .. status.Replicas.Where(static replica => replica.Level >= FeatureRules.FeaturesLevel).Select(static replica => replica.NodeId)];
         Step(new ControllerInput.Tick(_store.Image, leaderId, isLeader, balanceSeconds, upgraded));
         if (isLeader)
         {

@@ -390,8 +390,6 @@ public sealed partial class Partition : IFlushable
 
     internal bool IsEndExpectedOf(int epoch) => Offsets.IsEndExpectedOf(epoch);
 
-    internal (LogPosition End, LogPosition Committed, bool Contains)? Compare(LogPosition position) => Offsets.Compare(position);
-
     internal (int Epoch, long EndOffset) EndForFollower(int epoch, long fetchOffset) => Offsets.EndForFollower(epoch, fetchOffset);
 
     internal void DeleteOldSegments() => Retention.DeleteOldSegments();

@@ -119,23 +119,6 @@ internal sealed class PartitionOffsets(Partition partition) : PartitionPart(part
     public bool IsEndExpectedOf(int epoch) => epoch >= 0 && Partition.LogEndOffset is var end && IsExpected(end + 1) && EndOfEpoch(epoch).EndOffset is var endOffset
         && (endOffset < 0 || (endOffset >= end && Services.Options.Clock.Monotonic - _createdAt < EpochEndLimit));
 
-    /// <summary>Where the records on disk and the committed records end, and whether the former include a position; null if the log cannot be read.</summary>
-    public (LogPosition End, LogPosition Committed, bool Contains)? Compare(LogPosition position)
-    {
-        if (Partition.OpenOrNull() is not { } log)
-        {
-            return null;
-        }
-
-        lock (Log.Gate)
-        {
-            var committed = Commits.End.Offset;
-            var end = Replication.State?.Machine.DurableEnd ?? committed;
-            var contains = position.Offset <= Log.StartOffset || (position.Offset <= end && (position.Epoch < 0 || position.Epoch == log.Epochs.At(position.Offset - 1)));
-            return Log.IsUsable ? (new(log.Epochs.At(end - 1), end), new(log.Epochs.At(committed - 1), committed), contains) : null;
-        }
-    }
-
     /// <summary>
     /// As <see cref="EndOfEpoch"/>, for a follower: it must truncate its log if that continues above the returned end. If the requested epoch is higher than all
     /// epochs here, this log lacks the follower's last records; then the result is this log's last epoch. (-1, -1) if the follower's log ends before this one

@@ -19,34 +19,15 @@ public sealed partial class ClusterPeerRequest
     [Field("0+", Meaning = Meaning.Opaque)]
     public ReadOnlyMemory<byte> Message { get; set; }
 
-    /// <summary>The ids of the controllers that the sender was started with, in ascending order; empty in a comparison of logs. All nodes of a cluster need the same.</summary>
+    /// <summary>The ids of the controllers that the sender was started with, in ascending order. All nodes of a cluster need the same.</summary>
     [Field("0+", Tag = 0, Tagged = "0+")]
     public List<int> Controllers { get; set; } = [];
 
-    /// <summary>The number of the sender's region; -1 in a comparison of logs.</summary>
+    /// <summary>The number of the sender's region.</summary>
     [Field("0+", Tag = 1, Tagged = "0+")]
     public int RegionSlot { get; set; } = -1;
 
-    /// <summary>In a request without a message: the logs that the sender, which is starting, compares with the receiver's.</summary>
-    [Field("0+", Tag = 2, Tagged = "0+")]
-    public List<ComparedLog> Logs { get; set; } = [];
-
-    [KafkaStruct]
-    public sealed partial class ComparedLog
-    {
-        [Field("0+", Meaning = Meaning.TopicId)]
-        public Guid TopicId { get; set; }
-
-        [Field("0+")]
-        public int Partition { get; set; }
-
-        /// <summary>The leader epoch of the sender's last record.</summary>
-        [Field("0+")]
-        public int LastEpoch { get; set; }
-
-        [Field("0+")]
-        public long EndOffset { get; set; }
-    }
+    // Release d0d43aa has used tag 2 here, and tags 0 and 1 in the answer.
 }
 
 /// <summary>The answer to <see cref="ClusterPeerRequest"/>.</summary>
@@ -65,44 +46,4 @@ public sealed partial class ClusterPeerResponse
 
     [Field("0+", Meaning = Meaning.Opaque)]
     public ReadOnlyMemory<byte> Message { get; set; }
-
-    /// <summary>The node has not opened the requested logs yet.</summary>
-    [Field("0+", Tag = 0, Tagged = "0+")]
-    public bool IsStarting { get; set; }
-
-    /// <summary>The requested logs that the node can read.</summary>
-    [Field("0+", Tag = 1, Tagged = "0+")]
-    public List<ReportedLog> Logs { get; set; } = [];
-
-    [KafkaStruct]
-    public sealed partial class ReportedLog
-    {
-        [Field("0+", Meaning = Meaning.TopicId)]
-        public Guid TopicId { get; set; }
-
-        [Field("0+")]
-        public int Partition { get; set; }
-
-        /// <summary>The leader epoch of the last record on disk.</summary>
-        [Field("0+")]
-        public int LastEpoch { get; set; }
-
-        [Field("0+")]
-        public long EndOffset { get; set; }
-
-        /// <summary>The leader epoch of the record before the high watermark.</summary>
-        [Field("0+")]
-        public int CommittedEpoch { get; set; }
-
-        [Field("0+")]
-        public long HighWatermark { get; set; }
-
-        /// <summary>The log has every record of the sender's.</summary>
-        [Field("0+")]
-        public bool HasAllOfSender { get; set; }
-
-        /// <summary>The node leads the partition, and its high watermark is the highest that there was.</summary>
-        [Field("0+")]
-        public bool IsLeading { get; set; }
-    }
 }

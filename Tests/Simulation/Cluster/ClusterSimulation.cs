@@ -39,7 +39,7 @@ internal sealed class ClusterSimulation : SimulatedWorld
     private readonly bool _movesReplicas;
     private long _values;
 
-    // The brokers that have returned with an old disk, until all of them have compared their logs.
+    // The brokers that have returned with an old disk, until all of them have registered.
     private List<SimulatedBroker> _restored = [];
 
     /// <param name="bug">A bug that all brokers have.</param>
@@ -75,8 +75,8 @@ internal sealed class ClusterSimulation : SimulatedWorld
 
     public StorageBug Bug { get; }
 
-    /// <summary>False plants a bug: brokers that start ask to be unfenced without comparing their logs.</summary>
-    public bool ComparesLogs { get; init; } = true;
+    /// <summary>False plants a bug: the controller takes each disk for the newest one.</summary>
+    public bool ChecksStamps { get; init; } = true;
 
     /// <summary>If the records and the groups' offsets are compacted: what the cleaners have seen. Otherwise null.</summary>
     public CompactionHistory? Compaction { get; }
@@ -292,9 +292,8 @@ internal sealed class ClusterSimulation : SimulatedWorld
     }
 
     /// <summary>
-    /// Whether other brokers have every committed record of these. The next disk may be lost when the controller knows of the last loss, and no
-    /// broker is about to yield to this one. While a partition moves, the
-    /// move could end with this broker as the only replica in sync.
+    /// Whether other brokers have every committed record of these. The next disk may be lost when the controller knows of the last loss.
+    /// While a partition moves, the move could end with this broker as the only replica in sync.
     /// </summary>
     private bool MayLoseDisks(params List<SimulatedBroker> brokers) =>
         KnowsDisks && Brokers.All(static each => each.CanServe) && Controller.Image.Topics.Values.SelectMany(static topic => topic.Partitions).All(partition =>
@@ -378,13 +377,13 @@ internal sealed class ClusterSimulation : SimulatedWorld
     }
 
     /// <summary>
-    /// One broker or two return with older copies of their disks, usually after all brokers were killed. Only other replicas can show that, so no other fault begins until
-    /// these were asked, and none may keep them from answering.
+    /// One broker or two return with older copies of their disks, usually after all brokers were killed. No other fault begins until the
+    /// controller knows that.
     /// </summary>
     private void RestoreOldDisk()
     {
         var old = Brokers.Where(static broker => broker.HasBackup).OrderBy(_ => Random.NextBits()).Take(1 + Random.Next(2)).ToList();
-        if (old.Count > 0 && MayLoseDisks(old) && Cuts.Count == 0 && Brokers.All(each => each.IsUp && each.PausedUntilMs <= NowMs))
+        if (old.Count > 0 && MayLoseDisks(old) && Brokers.All(static each => each.IsUp))
         {
             foreach (var victim in old.Count > 1 || Random.Chance(0.8) ? Brokers : old)
             {

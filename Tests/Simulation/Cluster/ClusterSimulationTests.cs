@@ -86,7 +86,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     [Fact]
     public void The_election_of_a_broker_with_an_old_disk_is_found()
     {
-        var result = SeedRuns.FindFailure(1, 200, static seed => Try(seed, StorageBug.None, static _ => { }, comparesLogs: false));
+        var result = SeedRuns.FindFailure(1, 200, static seed => Try(seed, StorageBug.None, static _ => { }, checksStamps: false));
         Assert.True(result.Failure is not null, $"not found in {result.Runs} runs");
         Assert.Contains($"{nameof(InvariantViolatedException)}: P", result.Failure, StringComparison.Ordinal);
         output.WriteLine($"{result}: {result.Failure}");
@@ -107,8 +107,8 @@ public class ClusterSimulationTests(ITestOutputHelper output)
 
     internal static SeedRuns.Result FindBug(CleaningBug bug, ulong firstSeed) => SeedRuns.FindFailure(firstSeed, 200, seed => TryCompacted(seed, bug, static _ => { }));
 
-    private static string? Try(ulong seed, StorageBug bug, Action<ClusterSimulation> succeeded, bool comparesLogs = true) =>
-        Try(new(seed, bug) { ComparesLogs = comparesLogs }, seed, nameof(A_cluster_keeps_its_promises_whatever_happens), succeeded);
+    private static string? Try(ulong seed, StorageBug bug, Action<ClusterSimulation> succeeded, bool checksStamps = true) =>
+        Try(new(seed, bug) { ChecksStamps = checksStamps }, seed, nameof(A_cluster_keeps_its_promises_whatever_happens), succeeded);
 
     private static string? TryCompacted(ulong seed, CleaningBug bug, Action<ClusterSimulation> succeeded) =>
         Try(new(seed, compacts: true) { CleaningBug = bug }, seed, nameof(The_latest_value_of_each_key_survives_in_every_replica), succeeded);

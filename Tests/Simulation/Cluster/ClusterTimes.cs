@@ -6,9 +6,6 @@ namespace Tests.Simulation.Cluster;
 /// <param name="MaxLagMs">replica.lag.time.max.ms.</param>
 internal sealed record ClusterTimes(int SessionMs, int HeartbeatMs, int MaxLagMs)
 {
-    /// <summary>How long a broker that starts waits for another replica, as in production. Simulated brokers restart within half of this time.</summary>
-    public static readonly TimeSpan ComparisonSilence = TimeSpan.FromSeconds(3);
-
     /// <summary>Short ones, so that a run has many fenced brokers and ISR changes.</summary>
     public static readonly ClusterTimes Short = new(500, 60, 800);
 

@@ -116,10 +116,6 @@ internal sealed partial class SimulatedBroker
         return writer.ToArray();
     }
 
-    /// <summary>Answers a broker that compares its logs with this one's.</summary>
-    public byte[] ReportLogs(byte[] bytes) =>
-        MessageBytes.Write(_logs?.Answer(MessageBytes.Read<ClusterPeerRequest>(bytes, 0).Logs) ?? new ClusterPeerResponse { IsStarting = true }, 0);
-
     /// <summary>A follower does not fetch a partition, because its log has failed.</summary>
     public void ForgetFollower(byte[] bytes)
     {

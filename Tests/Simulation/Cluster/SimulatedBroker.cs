@@ -35,8 +35,8 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
     private long _sentAtMs;
     private bool _isHeard;
     private Fault _fault;
-    private CrashingDisk? _backup;
-    private ReplicaLogs? _logs;
+    private BrokerStamp _stamp;
+    private (CrashingDisk Disk, BrokerStamp Stamp)? _backup;
 
     // Called when the controller lets the broker go; null unless the broker wants to stop.
     private Action? _stopped;
@@ -55,11 +55,11 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
     /// <summary>This process's controller, if the brokers are also the controllers.</summary>
     public ControllerMachine Controller { get; private set; } = null!;
 
-    /// <summary>Whether this process has compared its logs with other replicas, and asks to be unfenced.</summary>
+    /// <summary>Whether this process has read its registration, and asks to be unfenced.</summary>
     public bool CanServe { get; private set; }
 
-    /// <summary>Whether there is an older copy of the disk.</summary>
-    public bool HasBackup => _backup is not null;
+    /// <summary>Whether there is a copy of the disk from before the last stamp that the controller has got.</summary>
+    public bool HasBackup => _backup?.Stamp.Counter < world.Controller.Image.Stamps.GetValueOrDefault(Id).Counter;
 
     /// <summary>How long a sync takes at most.</summary>
     public int MaxSyncMs { get; set; } = 4;
@@ -81,7 +81,7 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
     public void Start()
     {
         (IsUp, _brokerEpoch, _image, _coordinator, _isHeard) = (true, -1, null, null, false);
-        (CanServe, _logs, _stopped) = (false, null, null);
+        (CanServe, _stopped) = (false, null);
         Controller = new ControllerMachine(TimeSpan.FromMilliseconds(world.Times.SessionMs));
         Life++;
         _incarnation = world.Random.NextGuid();
@@ -100,6 +100,7 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         Every(30, SendHeartbeatIfDue);
         Every(30, ReadMetadata);
         Every(30, FetchAll);
+        Every(200, ReportDisk);
         Every(Math.Min(1_000, world.Times.MaxLagMs / 4), TickReplicas);
         Every(5_000, Partitions.RunUpkeep);
         Every(1_000, Partitions.RunFlushes);
@@ -123,13 +124,13 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
     }
 
     /// <summary>The broker, which is down, gets an empty disk.</summary>
-    public void LoseDisk() => (Disk, Directory, _backup) = (new CrashingDisk(world.Bug), world.Random.NextGuid(), null);
+    public void LoseDisk() => (Disk, Directory, _backup, _stamp) = (new CrashingDisk(world.Bug), world.Random.NextGuid(), null, default);
 
     /// <summary>Copies the disk as it is now, like the snapshot of a volume.</summary>
-    public void BackUp() => _backup = new CrashPoint(Disk, Disk.Operations.Count).After(world.Random);
+    public void BackUp() => _backup = (new CrashPoint(Disk, Disk.Operations.Count).After(world.Random), _stamp);
 
     /// <summary>The broker, which is down, gets the older copy of its disk.</summary>
-    public void RestoreBackup() => (Disk, _backup) = (_backup!, null);
+    public void RestoreBackup() => ((Disk, _stamp), _backup) = (_backup!.Value, null);
 
     /// <summary>Begins a controlled shutdown.</summary>
     public void ShutDown(Action stopped) => _stopped = stopped;
@@ -182,7 +183,10 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
 
     private void Register()
     {
-        var registration = new BrokerRegistration(ClusterSimulation.ClusterId, Id, _incarnation, Directory, [], null);
+        var registration = new BrokerRegistration(ClusterSimulation.ClusterId, Id, _incarnation, Directory, [], null)
+        {
+            Stamp = world.ChecksStamps ? _stamp : world.Controller.Image.Stamps.GetValueOrDefault(Id),
+        };
         Command(new ClusterCommand.RegisterBroker(registration, KeptRecords: true, IsOtherAlive: false), reply => _brokerEpoch = ((ClusterReply.Registered)reply).BrokerEpoch);
         After(150, () =>
         {
@@ -259,51 +263,25 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         _follower.Apply(_image, next, world.Controller.Records.GetRange((int)_image.Version, (int)(next.Version - _image.Version)));
         _image = next;
         FetchAll();
-        if (_logs is null && next.Brokers.GetValueOrDefault(Id)?.IncarnationId == _incarnation)
-        {
-            _logs = new ReplicaLogs(Partitions);
-            CompareLogs(new LogComparison(Id, _logs, ClusterTimes.ComparisonSilence, TimeSpan.FromMinutes(1), world.Now.Monotonic));
-        }
+        CanServe |= next.Brokers.GetValueOrDefault(Id)?.IncarnationId == _incarnation;
     }
 
-    /// <summary>One round of the comparison. An answer that arrives after the round is lost.</summary>
-    private void CompareLogs(LogComparison comparison)
+    /// <summary>What <see cref="DiskReports"/> does.</summary>
+    private void ReportDisk()
     {
-        var questions = comparison.Begin(Image);
-        if (questions.Count == 0 || !world.ComparesLogs)
+        if (Image.Brokers.GetValueOrDefault(Id)?.IncarnationId != _incarnation)
         {
-            CanServe = true;
             return;
         }
 
-        var isOver = false;
-        foreach (var question in questions)
+        if (DiskReports.WantedLogs(Image, Partitions).ToList() is { Count: > 0 } logs)
         {
-            var request = MessageBytes.Write(new ClusterPeerRequest { Logs = ReplicaLogs.Question(question) }, 0);
-            Ask(question.Key, () => world.Brokers[question.Key].ReportLogs(request), answer =>
-            {
-                if (!isOver)
-                {
-                    comparison.Heard(question.Key, ReplicaLogs.Reports(MessageBytes.Read<ClusterPeerResponse>(answer, 0)), world.Now.Monotonic);
-                }
-            });
+            Cover("report its log", "replica without a leader");
+            Command(new ClusterCommand.ElectLongestLogs([new(Id, BrokerEpoch, logs)]), static _ => { });
         }
 
-        After(AnswerWithinMs / 2, () =>
-        {
-            isOver = true;
-            CanServe = comparison.End(world.Now.Monotonic, out var yields);
-            if (yields.Count > 0)
-            {
-                Cover("yield to a longer log", "eligible replica");
-                Command(new ClusterCommand.YieldPartitions(Id, BrokerEpoch, yields), static _ => { });
-            }
-
-            if (!CanServe)
-            {
-                CompareLogs(comparison);
-            }
-        });
+        _stamp = Image.Stamps.GetValueOrDefault(Id).Next(_incarnation);
+        Command(new ClusterCommand.StampBroker(Id, _stamp), static _ => { });
     }
 
     /// <summary>A round of the log cleaner. If the disk fails, the next round tries again.</summary>

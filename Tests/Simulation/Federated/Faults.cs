@@ -39,9 +39,10 @@ internal sealed class Faults(World world, Round round, Fed fed)
 {
     private const int LateMs = 12_000;
 
-    /// <summary>The broker that has returned first has then stopped waiting for the other one's log, and leads.</summary>
+    /// <summary>Longer than any timeout for which the broker that has returned first could wait for the other one.</summary>
     private const int LateOfPairMs = 24_000;
 
+    /// <summary>Just above the interval of stamps. They do not show a shorter rollback.</summary>
     private const int YoungBackupMs = 1_500;
     private const int MaxWaitForStepMs = 20_000;
 
@@ -76,6 +77,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
             machines.FindAll(machine => !world.Plan.Has(Feature.OlderDisks) || !Disks.HasBackup(machine)).ForEach(Disks.BackUp);
         }
 
+        var backedUpMs = World.NowMs;
         round.Faults.Add((fault, region));
         return async () =>
         {
@@ -87,7 +89,12 @@ internal sealed class Faults(World world, Round round, Fed fed)
             {
                 // The disk lacks only its last writes, which no checkpoint of the other replicas may show yet.
                 machines.ForEach(Disks.BackUp);
-                await Task.Delay(YoungBackupMs);
+                backedUpMs = World.NowMs;
+            }
+
+            if (fault == Fault.OldDiskOfOne && backedUpMs + YoungBackupMs - World.NowMs is > 0 and var tooYoungMs)
+            {
+                await Task.Delay((int)tooYoungMs);
             }
 
             world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(Name))}");
@@ -225,7 +232,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
 
     private async Task KillAsync(Fault fault, List<Machine> machines, int forMs, Prng random)
     {
-        // If only two brokers stop, the third keeps the metadata. It elects the old disk for the partitions that it has no replica of.
+        // If only two brokers stop, the third keeps the metadata. It must not elect the old disk while the other one is away.
         var isPair = fault == Fault.OldDiskOfOne && random.Chance(0.6);
         machines = isPair ? [.. random.Shuffle(machines).Take(2)] : machines;
         machines.ForEach(static machine => machine.Kill());

@@ -6,7 +6,7 @@ public static class PlantedBugs
     /// <summary>Those that a search has to find without a focus.</summary>
     public static string[] First { get; } =
     [
-        "DefaultsStayBehind", "OldDiskKeepsSettings", "LastCopyDeleted", "CutKeepsNoFork", "FollowerKeepsNothing",
+        "DefaultsStayBehind", "OldDiskKeepsSettings", "LastCopyDeleted", "CutKeepsNoFork", "DisksNotStamped",
         "CommitIgnoresFailover", "MoveAbortsTransactions", "FormerMembersKeepOffsets", "OffsetsOvertakeTransactions",
         "MoveDropsDeadLetterTopic", "GroupSettingsStayBehind", "MembersGetHomeIds", "OffsetsFollowTheOwner", "ReadersOvertakeCopy",
         "LibrdkafkaKeepsOldId", "TruncationIgnoresBucket", "FailoverToEmptyMirror",

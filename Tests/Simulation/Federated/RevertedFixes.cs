@@ -5,6 +5,7 @@ using Broker.Core.Metadata;
 using Broker.Core.Transactions;
 using Broker.Node.Apis;
 using Broker.Node.Bundles;
+using Broker.Node.Cluster;
 using Broker.Node.Partitions;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
@@ -50,8 +51,8 @@ internal static class RevertedFixes
     [Hook(typeof(TenantMover), "IsOnTarget", Bug = "LastCopyDeleted")]
     public static bool IsElsewhere(object run) => false;
 
-    [Hook(typeof(PartitionFollowing), "KeepAcknowledged", Bug = "FollowerKeepsNothing")]
-    public static AppendOutcome? KeepNothing(object following, object log, object replica, long offset) => null;
+    [Hook(typeof(DiskReports), "ReportAsync", Bug = "DisksNotStamped")]
+    public static Task NoStamp(object reports, CancellationToken cancel) => Task.CompletedTask;
 
     [Hook(typeof(TransactionLedger), "WithLastFailovers", Bug = "CommitIgnoresFailover")]
     public static object NoFailovers(object known, object add) => known;

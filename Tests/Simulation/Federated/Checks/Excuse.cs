@@ -6,7 +6,6 @@ internal enum Excuse
     LastCopyOnLostDisk,
     LossWithoutReport,
     ForkAfterLostDisk,
-    ForkOfLostMarker,
     ForkOfReturnedTopic,
     DirectWriteInOldCopy,
     ForkAfterFailover,

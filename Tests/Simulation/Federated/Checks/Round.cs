@@ -94,15 +94,9 @@ internal sealed class Round(World world)
     public Excuse? ExcuseForFork(Write write)
     {
         // A home gets its records back only from the replicas that answer in time.
-        if (_removed.Contains(write.Id) && (Faults.Count > 1 || Has(Fault.OldDiskOfOne)))
+        if (_removed.Contains(write.Id) && Faults.Count > 1)
         {
             return Excuse.ForkAfterLostDisk;
-        }
-
-        // An old disk has the record, but not its commit marker. The intact replica has kept both.
-        if (Has(Fault.OldDiskOfOne) && write.Transaction is not null && world.History.Saved.Contains(write.Id))
-        {
-            return Excuse.ForkOfLostMarker;
         }
 
         // It was written to a deleted topic that an old disk has brought back, or to one that a restored ledger does not know.

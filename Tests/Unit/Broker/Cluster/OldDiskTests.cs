@@ -1,5 +1,6 @@
 using Broker.Core.Metadata;
 using Broker.Node;
+using Broker.Node.Cluster;
 using Hosting;
 using Tests.Unit.Metadata;
 
@@ -39,6 +40,56 @@ public class OldDiskTests
         await cluster.StartAsync(3, 1, 2);
         await UntilInSyncAsync(cluster);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(4, node.Partitions.Find("t", 0)!.LogEndOffset));
+    }
+
+    /// <summary>The disk is copied while its broker runs. The third broker keeps the metadata, and has no replica.</summary>
+    [Theory]
+    [InlineData("1")]
+    [InlineData("2")]
+    public async Task A_broker_with_an_old_disk_waits_for_the_intact_replica_that_returns_later(string minInSync)
+    {
+        await using var cluster = new BrokerCluster(3) { SessionTimeoutMs = 3000 };
+        await cluster.StartAsync(1, 2, 3);
+        var topic = new NewTopic("t", -1, -1, [new(0, [1, 2])], [new("min.insync.replicas", minInSync), new("retention.ms", "-1")]);
+        await cluster.Nodes[1].Metadata.ExecuteAsync(new ClusterCommand.CreateTopics([topic], false, 7));
+        await Wait.UntilAsync(
+            () => cluster.Nodes[3].Metadata.Image.Stamps.Count == 3 && cluster.Nodes[3].Cluster!.Host!.Status.Voters.Count == 3,
+            "a broker has no stamp, or does not vote");
+        var (folder, backup) = (Path.Combine(cluster.FolderOf(1), "logs"), Path.Combine(cluster.FolderOf(1), "backup"));
+        Copy(folder, backup);
+        var copied = DiskReports.ReadStamp(backup);
+        await using var producer = new ClusterProducer(cluster.Controllers.Select(c => c.Port), "t", producerId: 5);
+        await producer.SendAsync(TimeSpan.FromSeconds(30));
+        await Wait.UntilAsync(() => copied.IsBehind(cluster.Nodes[3].Metadata.Image.Stamps[1]), "the stamp does not advance");
+
+        await cluster.StopAsync(2);
+        await cluster.StopAsync(1);
+        Directory.Delete(folder, recursive: true);
+        Directory.Move(backup, folder);
+        await cluster.StartAsync(1);
+        await Wait.UntilAsync(() => cluster.Nodes[1].Metadata.Image.IsActive(1), "the broker is not unfenced");
+        Assert.Equal(PartitionImage.NoLeader, cluster.Nodes[1].Metadata.Image.Find("t")!.Partitions[0].Leader);
+
+        await cluster.StartAsync(2);
+        await Wait.UntilAsync(() => cluster.Nodes[1].Metadata.Image.Find("t")!.Partitions[0].InSync.Count == 2, "a replica is not in sync");
+        Assert.All([1, 2], id => Assert.Equal(1, cluster.Nodes[id].Partitions.Find("t", 0)!.LogEndOffset));
+    }
+
+    [Fact]
+    public async Task A_broker_that_appends_nothing_stamps_its_disk_only_once()
+    {
+        await using var cluster = new BrokerCluster(1);
+        await cluster.StartAsync(1);
+        var (node, folder) = (cluster.Nodes[1], Path.Combine(cluster.FolderOf(1), "logs"));
+        await Wait.UntilAsync(() => node.Metadata.Image.Stamps.Count == 1, "the broker has no stamp");
+        var reports = new DiskReports(node.Metadata, node.Partitions, folder);
+        for (var i = 0; i < 3; i++)
+        {
+            await reports.ReportAsync(TestContext.Current.CancellationToken);
+        }
+
+        Assert.Equal(new(node.Metadata.IncarnationId, 2), node.Metadata.Image.Stamps[1]);
+        Assert.Equal(node.Metadata.Image.Stamps[1], DiskReports.ReadStamp(folder));
     }
 
     /// <summary>The steps of the finding replica-diverged.</summary>

@@ -42,6 +42,7 @@ public class BrokerLedgerTests
             ledger.Change(id, BrokerChange.Unfence);
         }
 
+        ledger.Run(new ClusterCommand.ElectLongestLogs([ledger.Logs(leader, 0), ledger.Logs(other, 0), ledger.Logs(founder, 5)]));
         Assert.Equal((founder, 1), (ledger.Partition("t").Leader, ledger.Partition("t").InSync.Count));
     }
 

@@ -38,6 +38,12 @@ internal static class Clusters
 
     public static PartitionImage Partition(this ClusterLedger ledger, string topic, int index = 0) => ledger.Image.Find(topic)!.Partitions[index];
 
+    /// <summary>What a broker reports of partition t-0.</summary>
+    public static BrokerLogs Logs(this ClusterLedger ledger, int nodeId, long end, int lastEpoch = 0, long start = 0) => new(
+        nodeId,
+        ledger.Image.Brokers[nodeId].BrokerEpoch,
+        [new(ledger.Image.Find("t")!.Id, 0, ledger.Partition("t").PartitionEpoch, start, lastEpoch, end)]);
+
     /// <summary>The leader asks the controller to change the ISR.</summary>
     public static PartitionResult AlterIsr(this ClusterLedger ledger, string topic, params int[] inSync)
     {

@@ -172,8 +172,6 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
             await ContinuesAsync(All);
         }
 
-        // The last check shows that none of these records was acknowledged and is missing.
-        await regions.MoveKeptRecordsAsync();
         await RecoveredAsync(regions);
         await load.CheckAsync();
     }

@@ -35,7 +35,7 @@ internal static class LeaderElection
         PartitionImage before, PartitionImage wanted, ElectionRules rules, ElectionKind kind = ElectionKind.Any, int? lost = null, bool lostAll = false)
     {
         var next = WithEligible(before, CompleteReassignment(wanted), rules, lost, lostAll);
-        next = WithConfirmation(Elect(next, rules, kind), next.InSync, rules);
+        next = WithConfirmation(Elect(next, rules, kind), next.InSync);
         next = DropEligible(next, rules);
         if (next == before)
         {
@@ -157,10 +157,10 @@ internal static class LeaderElection
     }
 
     /// <param name="inSync">The ISR before the election.</param>
-    private static PartitionImage WithConfirmation(PartitionImage elected, NodeList inSync, ElectionRules rules)
+    private static PartitionImage WithConfirmation(PartitionImage elected, NodeList inSync)
     {
         var isFromOutside = elected.Leader != PartitionImage.NoLeader && !inSync.Contains(elected.Leader);
-        var mayLackRecords = isFromOutside && (elected.IsRecovering || !elected.Replicas.All(rules.IsActive));
+        var mayLackRecords = isFromOutside && elected.IsRecovering;
         var isUnconfirmed = (elected.IsUnconfirmed || mayLackRecords) && elected.InSync.Count < elected.Replicas.Count;
         return isUnconfirmed == elected.IsUnconfirmed ? elected : elected with { IsUnconfirmed = isUnconfirmed };
     }

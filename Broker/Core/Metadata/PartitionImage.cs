@@ -48,8 +48,8 @@ public sealed record PartitionImage
     public bool IsRecovering { get; init; }
 
     /// <summary>
-    /// A leader was elected from outside the ISR, uncleanly or while another replica was away, and not all replicas have been in sync
-    /// since. That leader may have had an old disk, so a follower may have the only copy of acknowledged records.
+    /// A leader was elected uncleanly, and not all replicas have been in sync since. So a follower may have the only copy of acknowledged
+    /// records.
     /// </summary>
     public bool IsUnconfirmed { get; init; }
 

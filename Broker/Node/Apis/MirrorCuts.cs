@@ -26,7 +26,7 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
             return partition.CutMirror(offset, fencingEpoch);
         }
 
-        // Until all replicas have been in sync, each one keeps a copy of what it removes. If their logs agree, the fork is enough.
+        // After an unclean election, each replica keeps a copy of what it removes. If their logs agree, the fork is enough.
         await ReplicaWait.UntilAsync(partitions.Options.Clock, () => !MayBeConfirmed(partition), ConfirmationLimit).ConfigureAwait(false);
 
         // While the store is down, consumers are not paused, and no leader epoch is used up.

@@ -217,6 +217,18 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
         }
     }
 
+    /// <summary>Whether the log still has the records that <see cref="CopyLocalRecords"/> has copied.</summary>
+    public bool AwaitsTruncation
+    {
+        get
+        {
+            lock (Log.Gate)
+            {
+                return _copied?.Truncations == Log.Truncations;
+            }
+        }
+    }
+
     /// <summary>
     /// Before a truncation that no fork precedes: copies the local records to a folder, once. Returns false if the log has changed since
     /// the view. Throws <see cref="IOException"/>.

@@ -35,6 +35,7 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
     private readonly TimeSpan _interval = TimeSpan.FromTicks(
         Math.Clamp(services.Options.RetentionCheckInterval.Ticks, MinInterval.Ticks, UsualInterval.Ticks));
 
+    private Dictionary<string, KeptRecordsSearch> _searches = [];
     private ITimer? _timer;
     private long? _retentionAtMs;
     private long? _unloadAtMs = services.WallMs;
@@ -122,6 +123,29 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
 
         services.Directory.Deletions.DeleteDue(nowMs);
         services.Reserve.Refresh();
+        DeleteNeedlessKeptRecords();
+    }
+
+    private void DeleteNeedlessKeptRecords()
+    {
+        _searches = services.Kept.Folders.ToDictionary(
+            static folder => folder, folder => _searches.GetValueOrDefault(folder) ?? new(folder, services.Storage));
+        foreach (var (folder, search) in _searches)
+        {
+            try
+            {
+                if (search.HasFoundAll(table))
+                {
+                    services.Storage.DeleteDirectory(folder);
+                    services.Options.Logger.LogInformation("{Folder} is deleted, because its partition has these records again", folder);
+                }
+            }
+            catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+            {
+                // Retention or the operator may have removed a file. The next round begins again.
+                _searches.Remove(folder);
+            }
+        }
     }
 
     /// <summary>Whether the interval since the last time is over, or the clock was set back. If so, sets the last time to now.</summary>

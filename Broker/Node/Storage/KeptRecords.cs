@@ -5,7 +5,7 @@ namespace Broker.Node.Storage;
 
 /// <summary>
 /// Copies of records that followers had to remove although they may have been acknowledged. Each is a folder with segment files beside
-/// the logs, which only an operator removes. Thread-safe.
+/// the logs. It stays until an operator removes it, or until the partition has all its batches again. Thread-safe.
 /// </summary>
 internal sealed class KeptRecords(IStorage storage, string directory)
 {

@@ -131,19 +131,6 @@ internal sealed class RegionContainers : RegionTrio
         await ReadyAsync(machines);
     }
 
-    /// <summary>
-    /// Follows the advice of `records-kept`. If a region's brokers return at different times, they keep the records that they had beyond
-    /// the new leader's log, because they cannot know whether these were acknowledged.
-    /// </summary>
-    public async Task MoveKeptRecordsAsync()
-    {
-        foreach (var machine in Names.SelectMany(MachinesOf))
-        {
-            await _podman.OkAsync(
-                "exec", NameOf(machine), "sh", "-c", "for f in /data/*/logs/*-kept; do [ ! -d \"$f\" ] || mv \"$f\" /tmp || exit; done");
-        }
-    }
-
     /// <summary>Takes a region's machines off the network that joins the regions.</summary>
     public override async Task CutOffAsync(string region)
     {

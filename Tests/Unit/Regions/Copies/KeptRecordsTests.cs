@@ -4,22 +4,57 @@ using Tests.Unit.Partitions;
 
 namespace Tests.Unit.Copies;
 
-/// <summary>A follower keeps what it has to remove, if its leader may have had an old disk.</summary>
+/// <summary>A follower keeps what it has to remove, if its leader was elected uncleanly.</summary>
 public sealed class KeptRecordsTests
 {
     [Fact]
-    public void An_election_without_the_other_replica_is_unconfirmed_until_that_is_in_sync()
+    public void Only_an_unclean_election_is_unconfirmed_until_all_replicas_are_in_sync()
     {
         static PartitionImage Settle(PartitionImage before, NodeList inSync, params int[] alive) =>
             LeaderElection.Settle(before, before with { InSync = inSync }, new(alive.Contains, 2, false));
 
         var usual = Settle(PartitionImage.New([1, 2], [1, 2]), [2], 2);
         Assert.Equal((2, false), (usual.Leader, usual.IsUnconfirmed));
-        var alone = Settle(Settle(usual, []), [], 1);
+
+        // After a power cut, the first replica that returns has all committed records.
+        var stopped = Settle(usual, []);
+        Assert.Equal((1, false), (Settle(stopped, [], 1).Leader, Settle(stopped, [], 1).IsUnconfirmed));
+
+        var alone = LeaderElection.Appoint(stopped with { Eligible = [] }, 1);
         Assert.Equal((1, true), (alone.Leader, alone.IsUnconfirmed));
         Assert.True(Settle(alone, [1], 1, 2).IsUnconfirmed);
         Assert.False(Settle(alone, [1, 2], 1, 2).IsUnconfirmed);
         Assert.Equal((true, false), (LeaderElection.LedAlone(alone).IsUnconfirmed, LeaderElection.LedAlone(usual).IsUnconfirmed));
+    }
+
+    [Fact]
+    public async Task A_folder_is_deleted_when_the_partition_has_committed_all_its_batches_again()
+    {
+        await using var pair = new ReplicaPair();
+        pair.Elect(1, 1);
+        await AppendAsync(1, seed: 1);
+        await pair.FetchAsync(2);
+        await AppendAsync(1, seed: 10);
+        await AppendAsync(1, seed: 20);
+        pair.Elect(2, isUnclean: true, 2);
+        await pair.FetchAsync(1);
+
+        // Producers repeat the batches at other offsets and in another order.
+        foreach (var seed in (int[])[30, 20, 10])
+        {
+            Assert.Single(pair.KeptFolders(1));
+            pair.Elect(2, 2);
+            await AppendAsync(2, seed);
+            await pair.FetchAsync(1);
+            pair.RunUpkeep(1);
+            Assert.Single(pair.KeptFolders(1));
+            pair.Elect(2, 1, 2);
+            pair.RunUpkeep(1);
+        }
+
+        Assert.Empty(pair.KeptFolders(1));
+
+        Task AppendAsync(int leader, int seed) => PartitionWorld.AppendAsync(pair[leader], PartitionWorld.Batch(2, seed: seed));
     }
 
     [Fact]

@@ -5,6 +5,9 @@ namespace Broker.Core.Tiering;
 /// <summary>What a leader does about a manifest that says something else than its log.</summary>
 internal static class ManifestRules
 {
+    /// <summary>Why a leader does nothing without a manifest, in words for operators.</summary>
+    public const string Lost = "its manifest or a page of it is damaged or missing. Nothing is uploaded or deleted until you put it back";
+
     /// <summary>How long the objects of an <see cref="AbandonedSegment"/> stay.</summary>
     public static readonly TimeSpan AbandonedFor = TimeSpan.FromDays(7);
 
@@ -31,13 +34,10 @@ internal static class ManifestRules
     }
 
     /// <summary>Why the leader must leave the manifest as it is, in words for operators; null if it need not.</summary>
-    /// <param name="isLost">Whether the manifest is damaged or missing.</param>
-    public static string? WhyStuck(RemoteManifest manifest, bool isLost, Agreement agreement, ReplicaView log) =>
+    public static string? WhyStuck(RemoteManifest manifest, Agreement agreement, ReplicaView log) =>
         manifest.Owner.Term.FencingEpoch > log.Owner.Term.FencingEpoch
             ? $"its manifest was written with fencing epoch {manifest.Owner.Term.FencingEpoch}, and this cluster has {log.Owner.Term.FencingEpoch}. Nothing is uploaded or deleted. "
                 + "If the disks are from before a restore, put the later ones back, or empty them and restore again"
-        : isLost && log.IsNew
-            ? "its manifest is damaged or missing, and this broker has no copy of it. Put an earlier version of the manifest back"
         : agreement.Kind == AgreementKind.LacksHistory && StartOf(manifest, agreement, log) <= log.Start && !HasHistory(log.Kept, log)
             ? $"its manifest lacks the offsets {log.Start} to {log.LocalStart - 1}, and this broker has no copy of it. Let another replica lead, or delete the records before {log.LocalStart}"
         : null;

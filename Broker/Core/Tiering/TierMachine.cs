@@ -76,9 +76,6 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     // The present manifest with a segment that was just uploaded; null if there is none.
     private RemoteManifest? _uploaded;
     private BaseRequest? _wanted;
-
-    // The latest term of the listed objects. If the manifest was lost, only their names show which terms were used.
-    private RemoteTerm _listedTerm;
     private bool _isKeptOutdated;
     private bool _hasJustRepaired;
     private Instant _retryAt;
@@ -155,6 +152,14 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         }
 
         Obstacle = null;
+        if (_isLost)
+        {
+            // A replica's copy may be older, and name objects that a former leader is about to delete.
+            Obstacle = log.IsLeader ? ManifestRules.Lost : null;
+            Opening = log.IsNew ? TierOpening.Unknown : TierOpening.Settled;
+            (Failures, _mustLoad, Deadline) = (0, true, now.Monotonic + interval);
+            return null;
+        }
 
         // Repairs take turns with the other actions, so that neither holds the others up.
         var repair = _repairs.Next(_manifest, log.Start, now.Monotonic);
@@ -201,7 +206,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         _unreferencedPages.AddRange(PagesOf(_manifest).Except(PagesOf(write.Manifest)));
         _uploaded = null;
         _listAt = _written?.Term == log.Owner.Term ? _listAt : now.Monotonic;
-        (_manifest, _version, _isLost, _confirmedAt) = (write.Manifest, version, false, now.Monotonic);
+        (_manifest, _version, _confirmedAt) = (write.Manifest, version, now.Monotonic);
         _written = (log.Owner.Term, log.Truncations);
     }
 
@@ -215,8 +220,6 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
         _unreferenced.AddRange(objects.Keys.Except(_manifest.Names).Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterTerms));
         _unreferencedPages.AddRange(keys.Select(key => RemoteKeys.PageOf(id, key)).OfType<SegmentName>().Except(PagesOf(_manifest))
             .Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterTerms));
-        _listedTerm = objects.Keys.Select(static name => name.Term).Where(term => term.FencingEpoch == log.Owner.Term.FencingEpoch && Bug != TierBug.DeletesLaterTerms)
-            .DefaultIfEmpty().MaxBy(static term => term.LeaderEpoch);
         foreach (var incomplete in _manifest.Segments.Where(segment => objects.GetValueOrDefault(segment.Name) < 2))
         {
             Damaged(incomplete.Name, now);
@@ -324,7 +327,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
             ? new Agreement(AgreementKind.Agrees, _manifest.EndOffset, _manifest.EndOffset)
             : Agreement.Of(_manifest, log);
         _isAgreed = isOwner && agreement.Kind == AgreementKind.Agrees;
-        var isMissingRecords = agreement.Kind == AgreementKind.Ahead || _isLost;
+        var isMissingRecords = agreement.Kind == AgreementKind.Ahead;
         var adopts = log.IsLeader && ManifestRules.Adopts(_manifest, agreement, log);
         Opening = adopts ? TierOpening.Adopting : isMissingRecords && log.IsNew ? TierOpening.Unknown : TierOpening.Settled;
         return Prepare(log, agreement)
@@ -340,7 +343,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     private TierAction.Prepare? Prepare(ReplicaView log, Agreement agreement)
     {
         (var wanted, _wanted) = (_wanted, null);
-        var isPossible = wanted is not null && wanted.LeaderEpoch == log.Owner.Term.LeaderEpoch && !_isLost && (wanted.EpochBefore is { } epoch
+        var isPossible = wanted is not null && wanted.LeaderEpoch == log.Owner.Term.LeaderEpoch && (wanted.EpochBefore is { } epoch
             ? wanted.Offset > _manifest.StartOffset && wanted.Offset <= _manifest.EndOffset && Math.Max(0, _manifest.EpochAt(wanted.Offset - 1)) == epoch
             : !log.IsLeader || agreement.Kind != AgreementKind.LacksHistory || wanted.Offset <= ReplacedHistory.OffsetOf(_manifest, log));
 
@@ -351,8 +354,8 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     /// <summary>Makes the manifest this leader's, and makes it agree with the log.</summary>
     private TierAction? Lead(ReplicaView log, Agreement agreement, bool isOwner, Now now)
     {
-        var (term, owner) = (log.Owner.Term, _listedTerm.IsAfter(_manifest.Owner.Term) ? _listedTerm : _manifest.Owner.Term);
-        Obstacle = ManifestRules.WhyStuck(_manifest, _isLost, agreement, log);
+        var (term, owner) = (log.Owner.Term, _manifest.Owner.Term);
+        Obstacle = ManifestRules.WhyStuck(_manifest, agreement, log);
         if (Obstacle is not null)
         {
             return null;

@@ -45,7 +45,7 @@ internal sealed class ManifestObjects(RemoteLogId id, IObjectStore store)
                 }
             }
 
-            // A manifest that counts as damaged is replaced, so one wrong answer must not be enough. And the leader may have
+            // A manifest that counts as damaged raises an alert, so one wrong answer must not be enough. And the leader may have
             // deleted a page after the root was read. Then the next root does not name it.
             if (before is not null && unusable.IsSameAs(before))
             {

@@ -7,6 +7,8 @@ internal sealed class SimulatedStore(SimulatedWorld world)
 {
     private const int MaxLateMs = 4_000;
 
+    // What was last written under each key.
+    private readonly Dictionary<string, StoredObject> _intact = [];
     private long _versions;
 
     public SortedDictionary<string, StoredObject> Objects { get; } = new(StringComparer.Ordinal);
@@ -38,6 +40,9 @@ internal sealed class SimulatedStore(SimulatedWorld world)
         }
     }
 
+    /// <summary>An operator undoes the damage to an object, with the bucket's versions.</summary>
+    public void PutBack(string key) => Objects[key] = _intact[key];
+
     private byte[] Flipped(ReadOnlySpan<byte> content)
     {
         var copy = content.ToArray();
@@ -51,7 +56,7 @@ internal sealed class SimulatedStore(SimulatedWorld world)
 
     private byte[] Transferred(byte[] content) => world.Random.Chance(Faults) ? Flipped(content) : content;
 
-    private string Put(string key, byte[] content) => (Objects[key] = new(content, $"{++_versions}")).Version;
+    private string Put(string key, byte[] content) => (Objects[key] = _intact[key] = new(content, $"{++_versions}")).Version;
 
     /// <summary>The task completes on the simulation's thread, so the production code continues there.</summary>
     /// <param name="mayBeSlow">Whether the request may succeed after other leaders have come and gone.</param>

@@ -16,7 +16,7 @@ internal sealed class TieringFaults(TieringSimulation world)
     // What the topic's home has written while this cluster is a mirror, by base offset.
     private readonly Dictionary<long, byte[]> _homeBatches = [];
 
-    // A lost manifest is replaced from a replica's copy. So a run that loses manifests neither loses all disks, nor fills one, which would refuse a newer copy.
+    // An emptied store gets a replica's copy of the manifest. So a run that loses manifests neither loses all disks, nor fills one.
     private readonly bool _losesManifests = world.Random.Chance(0.3);
     private (CrashingDisk Disk, TopicImage Topic)? _backup;
 

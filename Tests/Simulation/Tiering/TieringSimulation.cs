@@ -90,6 +90,7 @@ internal sealed class TieringSimulation : SimulatedWorld
         {
             Array.ForEach(Brokers, static broker => broker.Start());
             UseLog();
+            WatchFindings();
             _faults.Begin();
             RunUntil(FaultsForMs);
             _faults.End();
@@ -154,6 +155,19 @@ internal sealed class TieringSimulation : SimulatedWorld
             Count("deleted page");
         }
     }
+
+    /// <summary>An operator puts a manifest back when a leader reports it.</summary>
+    private void WatchFindings() => After(1_500, () =>
+    {
+        if (Brokers.Any(static broker => broker.IsUp && broker.Partition.History.Tier?.Machine.Obstacle == ManifestRules.Lost))
+        {
+            Count("manifest put back");
+            Store.PutBack(RemoteKeys.Manifest(LogId));
+            Root?.Pages.ToList().ForEach(page => Store.PutBack(RemoteKeys.Page(LogId, page)));
+        }
+
+        WatchFindings();
+    });
 
     private void UseLog() => After(1 + Random.Next(120), () =>
     {

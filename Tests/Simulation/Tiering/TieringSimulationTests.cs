@@ -46,9 +46,13 @@ public class TieringSimulationTests(ITestOutputHelper output)
         if (count >= 100)
         {
             Assert.Empty(((string[])["Upload", "Keep", "Delete", "Repair", "Prepare", "Adopt", "cut into the history", "empty disk", "old disk"]).Except(counts.Keys));
-            Assert.Empty(((string[])["CheckPages", "deleted page", "damaged page"]).Except(counts.Keys));
+            Assert.Empty(((string[])["CheckPages", "deleted page", "damaged page", "manifest put back"]).Except(counts.Keys));
         }
     }
+
+    /// <summary>The manifest is damaged twice while a leader is cut off. Replicas must not write their own copies of it.</summary>
+    [Fact]
+    public void A_damaged_manifest_costs_no_object() => new TieringSimulation(801).Run();
 
     [Theory]
     [MemberData(nameof(Bugs))]

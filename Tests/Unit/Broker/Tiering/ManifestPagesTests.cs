@@ -82,7 +82,7 @@ public class ManifestPagesTests
         Assert.Equal(version, RootOf(Paged(WithSegments(segments), size: 3))[4]);
 
     [Fact]
-    public async Task A_restore_reads_pages_and_a_broker_replaces_a_lost_one()
+    public async Task A_restore_reads_pages_and_a_lost_one_is_repaired_or_reported()
     {
         await using var node = await TieredNode.StartWithPagesAsync(pageSegments: 2, partitions: 1);
         await node.ProduceAsync(10);
@@ -99,11 +99,23 @@ public class ManifestPagesTests
         Assert.Equal([key], await reader.RepairAsync(pages, Cancel));
         Assert.Equal((false, 10L), await DescribeAsync());
 
-        // After a restart, only the broker's disk has the page.
-        await node.DeleteAsync([key], Cancel);
-        await node.Broker.RestartAsync();
-        await Wait.UntilAsync(async () => await DescribeAsync() == (false, 10L));
-        Assert.Equal(10, (await node.ConsumeAsync()).Count);
+        // After a restart, only the broker's disk has the page. The operator follows docs/runbooks/remote-log-damaged.md.
+        foreach (var lost in (string[])[key, RemoteKeys.Manifest(id)])
+        {
+            await node.DeleteAsync([lost], Cancel);
+            await node.Broker.RestartAsync();
+            await Wait.UntilAsync(() => node.Broker.Node.Troubles().Any(static text => text.Contains(ManifestRules.Lost)));
+            Assert.Null(await node.GetAsync(lost, Cancel));
+            Assert.Equal(10, (await node.ConsumeAsync()).Count);
+
+            foreach (var file in Directory.GetFiles(node.Partition.Log.Current!.Folder, "*.remote*").OrderDescending())
+            {
+                var name = file.EndsWith(".remote", StringComparison.Ordinal) ? "manifest" : $"{Path.GetFileNameWithoutExtension(file)}.page";
+                await node.PutAsync(RemoteKeys.Folder(id) + name, await File.ReadAllBytesAsync(file, Cancel), Cancel);
+            }
+
+            await Wait.UntilAsync(async () => await DescribeAsync() == (false, 10L) && node.Broker.Node.Troubles().Count == 0);
+        }
 
         async Task<(bool IsDamaged, long End)> DescribeAsync()
         {

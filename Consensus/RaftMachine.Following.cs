@@ -1,4 +1,3 @@
-using Kernel;
 using Kernel.Machines;
 
 namespace Consensus;
@@ -268,12 +267,15 @@ public sealed partial class RaftMachine
         }
 
         // If both logs have the epoch, the common part ends where the epoch is shorter. If only this log has it, the leader has none of its entries.
-        var own = Log.EndOf(leaders.Epoch);
-        Ensure.That(own is not null, "what is in a snapshot is in every leader's log");
+        var own = Log.EndOf(leaders.Epoch) ?? throw new LeaderLacksEntriesException("the leader lacks changes of this replica's snapshot");
         var to = Has(PlantedBug.TruncatesToItsHighWatermark) ? HighWatermark
-            : own.Value.Epoch == leaders.Epoch ? Math.Min(own.Value.Offset, leaders.Offset)
-            : own.Value.Offset;
-        Ensure.That(to >= HighWatermark, "what is committed is never truncated");
+            : own.Epoch == leaders.Epoch ? Math.Min(own.Offset, leaders.Offset)
+            : own.Offset;
+        if (to < HighWatermark)
+        {
+            throw new LeaderLacksEntriesException($"the leader lacks {HighWatermark - to} committed changes");
+        }
+
         Log.TruncateTo(to);
         Write(to, []);
     }

@@ -58,7 +58,11 @@ public sealed partial class RaftMachine
             if (_snapshotBytes >= response.Size)
             {
                 // Checked before the host replaces the log on its disk.
-                Ensure.That(snapshot.Offset >= HighWatermark, "a snapshot takes nothing back that is committed");
+                if (snapshot.Offset < HighWatermark)
+                {
+                    throw new LeaderLacksEntriesException("the leader's snapshot lacks committed changes");
+                }
+
                 _fetchedSnapshot = null;
                 _isInstalling = true;
                 _outbox.Add(new RaftEffect.InstallSnapshot(snapshot));

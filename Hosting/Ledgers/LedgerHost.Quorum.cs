@@ -226,7 +226,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
         var image = _codec.ReadImage(encoded.Span);
         if (_ledger.LostIn(image, _committed) is { } lost)
         {
-            throw new Kernel.InvariantBrokenException($"the leader's snapshot lacks {lost}");
+            throw new LeaderLacksEntriesException($"the leader's snapshot lacks {lost}");
         }
 
         _writer.Replace(snapshot, () => bytes, [], refused =>

@@ -7,7 +7,6 @@ using Broker.Node.Partitions;
 using Hosting;
 using Hosting.Durability;
 using Hosting.Ledgers;
-using Kernel;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -169,7 +168,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
                 $"No quorum for the cluster's metadata after {StartTimeout.TotalSeconds:0} s: a majority of the controllers {string.Join(", ", _options.Controllers)} has to run. "
                 + _peers.Refusals);
         }
-        catch (InvariantBrokenException e)
+        catch (Consensus.LeaderLacksEntriesException e)
         {
             throw new BrokerStartException(CannotFollow(e), e);
         }
@@ -210,7 +209,9 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         }
 
         var failure = await _host!.Failed.ConfigureAwait(false);
-        return failure is InvariantBrokenException ? CannotFollow(failure) : $"the broker's replica of the cluster's metadata has stopped; start the broker again: {failure.Message}";
+        return failure is Consensus.LeaderLacksEntriesException
+            ? CannotFollow(failure)
+            : $"the broker's replica of the cluster's metadata has stopped; start the broker again: {failure.Message}";
     }
 
     /// <summary>
@@ -286,7 +287,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     private TimeSpan SessionTimeout => _settings.Milliseconds("broker.session.timeout.ms");
 
     private string CannotFollow(Exception failure) =>
-        $"This broker's replica of the cluster's metadata cannot follow the other controllers ({failure.Message}). That happens if most of them have returned with old disks. "
+        $"This broker's replica of the cluster's metadata cannot follow the other controllers ({failure.Message}). That happens if most of them have old disks, "
+        + "or if one has and another was down. "
         + $"Keep {_options.DataDirectory}: it may have the only copy of newer topics and records. To bring them back, stop all brokers, move the data directories of those with "
         + $"old disks aside, rename the folder `{QuorumFolder}` in this one to `{SingleFolder}`, and start all. "
         + "See \"Most brokers have old disks\" in docs/runbooks/old-disks.md.";

@@ -140,7 +140,7 @@ internal static class QuorumRuns
         {
             return broken.Message;
         }
-        catch (InvariantBrokenException broken)
+        catch (Exception broken) when (broken is InvariantBrokenException or LeaderLacksEntriesException)
         {
             return $"assertion in the product: {broken}";
         }

@@ -49,6 +49,9 @@ internal sealed class Machine(World world, string name, string region, IPAddress
 
     public bool IsStarted { get; private set; }
 
+    /// <summary>Why its last process has ended by itself; null if the operator has dealt with that.</summary>
+    public string? Error { get; set; }
+
     /// <summary>When its last process has begun to start.</summary>
     public long BootedMs { get; private set; }
 
@@ -95,7 +98,7 @@ internal sealed class Machine(World world, string name, string region, IPAddress
         }
         catch (Exception e) when (e is FederationStartException or BrokerStartException or OperationCanceledException)
         {
-            world.Story.Tell($"{name} does not start: {e.Message}");
+            world.Story.Tell($"{name} does not start: {Error = e.Message}");
         }
 
         Kill();

@@ -99,6 +99,12 @@ internal sealed class Round(World world)
             return Excuse.ForkAfterLostDisk;
         }
 
+        // Two brokers have continued with old metadata, and the operator has moved their folders aside.
+        if (Has(Fault.OldDiskOfOne) && Faults.Count > 1 && world.History.Saved.Contains(write.Id))
+        {
+            return Excuse.ForkAfterLostDisk;
+        }
+
         // It was written to a deleted topic that an old disk has brought back, or to one that a restored ledger does not know.
         if ((LosesDisks || Has(Fault.OldLedger)) && write.Topic.Name == Plan.DeletedTopic && world.History.Saved.Contains(write.Id))
         {

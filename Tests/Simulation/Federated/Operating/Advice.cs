@@ -55,6 +55,11 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
 
     private async Task<string?> FollowAsync(bool decides)
     {
+        if (world.Machines.Find(static machine => machine.Error?.Contains("docs/runbooks/old-disks.md") == true) is { } intact)
+        {
+            BringMetadataBack(intact);
+        }
+
         if (world.Machines.Find(static machine => !machine.IsStarted) is { } starting)
         {
             return $"{starting.Name} does not start";
@@ -270,6 +275,23 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
 
     private void SaveDirectWrites(string cluster) =>
         world.History.Saved.UnionWith(world.RecordsOn(cluster).Where(id => world.History.Writes[id].IsDirect));
+
+    /// <summary>The steps of docs/runbooks/old-disks.md.</summary>
+    private void BringMetadataBack(Machine intact)
+    {
+        world.Story.Tell($"the operator brings the metadata of {intact.Name} back");
+        var brokers = world.BrokersOf(intact.Cluster!.Name);
+        brokers.ForEach(static broker => broker.Kill());
+        foreach (var other in brokers.Where(broker => broker != intact))
+        {
+            Save(Disks.FoldersOf(other));
+            Disks.Replace(other, withBackup: false);
+        }
+
+        Directory.Move(Path.Combine(intact.BrokerFolder, "quorum"), Path.Combine(intact.BrokerFolder, "metadata"));
+        intact.Error = null;
+        brokers.ForEach(static broker => broker.Start());
+    }
 
     private void SaveKeptRecords()
     {

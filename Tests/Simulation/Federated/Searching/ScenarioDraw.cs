@@ -100,6 +100,12 @@ internal sealed class ScenarioDraw
             features.Remove(Feature.AutoFailover);
         }
 
+        // If the operator has to bring the metadata back from one broker, the partitions without a replica there need unclean elections.
+        if (!_aim.IsExclusive && faults.Contains(Fault.OldDiskOfOne) && faults.Exists(static fault => fault <= Fault.FreezeMachine))
+        {
+            features.Remove(Feature.TwoReplicas);
+        }
+
         List<Feature> listed = [];
         foreach (var feature in _random.Shuffle(features.Order()).Where(static feature => !feature.IsOfMachines()))
         {
@@ -193,12 +199,6 @@ internal sealed class ScenarioDraw
         if (kinds.Contains(Fault.OldLedger) && !_aim.Always.Contains(Feature.FaultsBesideOldLedger))
         {
             kinds = kinds[0] == Fault.OldLedger ? [Fault.OldLedger] : [.. kinds.Except([Fault.OldLedger])];
-        }
-
-        // An old disk and a broker that has missed changes are a majority without the latest metadata, which only an operator repairs.
-        if (kinds.Contains(Fault.OldDiskOfOne) && !_aim.IsExclusive)
-        {
-            kinds.RemoveAll(static kind => kind is Fault.KillMachine or Fault.RestartMachine or Fault.FreezeMachine);
         }
 
         if (commands.Contains(Command.Failover))

@@ -159,7 +159,7 @@ public sealed class LastCopyTests
     }
 
     [Fact(Explicit = true)]
-    public async Task The_intact_broker_keeps_and_reports_what_a_leader_with_an_old_disk_lacks()
+    public async Task A_broker_with_an_old_disk_does_not_lead_before_the_intact_one_returns()
     {
         await using var federation = new TestFederation(RegionPlan.Of("eu", gateways: 1)) { HasTls = false };
         var (old, intact) = (federation["eu"][2], federation["eu"][3]);
@@ -188,13 +188,12 @@ public sealed class LastCopyTests
         Array.ForEach(Directory.GetFiles(intact.DataFolder, "replication-offset-checkpoint", SearchOption.AllDirectories), File.Delete);
         old.RestoreDisk(disk);
         await old.StartAsync();
-        await UntilAsync(static partition => partition is { Leader: 2, InSyncReplicas.Length: 1 });
+        await UntilAsync(static partition => partition.Leader == -1);
         await intact.StartAsync();
         await UntilAsync(static partition => partition.InSyncReplicas.Length == 2);
-        var kept = Assert.Single(Directory.GetDirectories(intact.DataFolder, "demo.t-0.*.5-14-kept", SearchOption.AllDirectories));
-        Assert.Equal(10, (await File.ReadAllBytesAsync(Assert.Single(Directory.GetFiles(kept)))).AsSpan().Count("record"u8));
-        await Wait.UntilAsync(
-            async () => (await TryAsync(federation, "status")).Text.Contains(kept, StringComparison.Ordinal), () => federation.Output);
+        var end = await admin.ListOffsetsAsync([new() { TopicPartition = new("demo.t", 0), OffsetSpec = OffsetSpec.Latest() }]);
+        Assert.Equal(15, end.ResultInfos[0].TopicPartitionOffsetError.Offset.Value);
+        Assert.Empty(Directory.GetDirectories(intact.DataFolder, "*-kept", SearchOption.AllDirectories));
     }
 
     private static async Task DrainWithHistoryAsync(TestFederation federation, TestTenant tenant)

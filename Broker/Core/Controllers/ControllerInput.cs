@@ -11,7 +11,8 @@ public abstract record ControllerInput
     /// <param name="IsLeader">Whether it is this node.</param>
     /// <param name="BalanceSeconds">leader.imbalance.check.interval.seconds; null if auto.leader.rebalance.enable is off.</param>
     /// <param name="Upgraded">
-    /// The nodes that have reported <see cref="FeatureRules.FeaturesLevel"/> to this leader, itself included. Null while the metadata log has a lower level.
+    /// The nodes that have reported <see cref="FeatureRules.FeaturesLevel"/> to this leader, itself included.
+    /// Null while the metadata log has a lower level.
     /// </param>
     public sealed record Tick(ClusterImage Image, int LeaderId, bool IsLeader, long? BalanceSeconds, IReadOnlyCollection<int>? Upgraded = null) : ControllerInput;
 

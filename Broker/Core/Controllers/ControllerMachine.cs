@@ -67,7 +67,7 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
         }
     }
 
-    /// <summary>Adds to a command what only the controller knows, before the ledger decides it. Remembers the logs that it reports.</summary>
+    /// <summary>Adds to a command what only the controller knows, before the ledger decides it. Remembers reported logs.</summary>
     public ClusterCommand Complete(ClusterCommand command, Now now)
     {
         if (command is ClusterCommand.ElectLongestLogs { Reports: [var report] })

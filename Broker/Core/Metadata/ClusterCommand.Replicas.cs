@@ -38,7 +38,7 @@ public abstract partial record ClusterCommand
     /// <summary>A broker has stored its next stamp. Reply: <see cref="ClusterReply.Done"/>.</summary>
     public sealed record StampBroker(int NodeId, BrokerStamp Stamp) : ClusterCommand;
 
-    /// <summary>See <see cref="LongestLogs"/>. The controller adds the other brokers' reports. Reply: <see cref="ClusterReply.Done"/>.</summary>
+    /// <summary>See <see cref="LongestLogs"/>. The controller adds the other reports. Reply: <see cref="ClusterReply.Done"/>.</summary>
     public sealed record ElectLongestLogs(IReadOnlyList<BrokerLogs> Reports) : ClusterCommand;
 
     /// <summary>

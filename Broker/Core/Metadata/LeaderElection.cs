@@ -61,7 +61,7 @@ internal static class LeaderElection
         PartitionEpoch = partition.PartitionEpoch + 1,
     };
 
-    /// <summary>The state in which all replicas have stopped at once. If no complete one returns with its records, the longest log is elected.</summary>
+    /// <summary>The state in which all replicas have stopped at once. If no complete one returns, the longest log leads.</summary>
     public static PartitionImage Stopped(PartitionImage partition, int lastResort) => partition with
     {
         Leader = PartitionImage.NoLeader,

@@ -215,8 +215,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stamps the disk, and then tells the controller that the broker can serve clients. Completes when the controller has unfenced it. Throws
-    /// <see cref="BrokerStartException"/> if this process must stop before that (<see cref="UntilItMustStopAsync"/>).
+    /// Stamps the disk, and then tells the controller that the broker can serve clients. Completes when the controller has unfenced it.
+    /// Throws <see cref="BrokerStartException"/> if this process must stop before that (<see cref="UntilItMustStopAsync"/>).
     /// </summary>
     public async Task ServeAsync(PartitionTable partitions, string logDirectory, CancellationToken cancel)
     {
@@ -287,8 +287,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     private TimeSpan SessionTimeout => _settings.Milliseconds("broker.session.timeout.ms");
 
     private string CannotFollow(Exception failure) =>
-        $"This broker's replica of the cluster's metadata cannot follow the other controllers ({failure.Message}). That happens if most of them have old disks, "
-        + "or if one has and another was down. "
+        $"This broker's replica of the cluster's metadata cannot follow the other controllers ({failure.Message}). "
+        + "That happens if most of them have old disks, or if one has and another was down. "
         + $"Keep {_options.DataDirectory}: it may have the only copy of newer topics and records. To bring them back, stop all brokers, move the data directories of those with "
         + $"old disks aside, rename the folder `{QuorumFolder}` in this one to `{SingleFolder}`, and start all. "
         + "See \"Most brokers have old disks\" in docs/runbooks/old-disks.md.";
@@ -410,7 +410,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "The logs in {Folder} are gone or an older copy, or their disk is not mounted. The broker copies them from other brokers.")]
+        Message = "The logs in {Folder} are gone or old, or their disk is not mounted. The broker copies them from other brokers.")]
     private static partial void LogLost(ILogger logger, string folder);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Reason}")]

@@ -90,7 +90,7 @@ internal sealed partial class Controller : IDisposable
         long? balanceSeconds = settings.Bool("auto.leader.rebalance.enable") ? settings.Long("leader.imbalance.check.interval.seconds") : null;
         int[]? upgraded = status.Level < FeatureRules.FeaturesLevel
             ? null
-            : [status.NodeId, .. status.Replicas.Where(static replica => replica.Level >= FeatureRules.FeaturesLevel).Select(static replica => replica.NodeId)];
+            : [status.NodeId, .. status.Replicas.Where(static r => r.Level >= FeatureRules.FeaturesLevel).Select(static r => r.NodeId)];
         Step(new ControllerInput.Tick(_store.Image, leaderId, isLeader, balanceSeconds, upgraded));
         if (isLeader)
         {

@@ -6,7 +6,8 @@ namespace Broker.Node.Storage;
 
 /// <summary>
 /// The file that says that a log may start before its first segment, because the object store has the older records. Its name has the generation, and its content is a
-/// copy of the manifest up to that segment: later records may still be truncated. With that, a broker knows its log start while the store is down, and an operator can replace a damaged manifest. Immutable.
+/// copy of the manifest up to that segment: later records may still be truncated. With that, a broker knows its log start while the store
+/// is down, and an operator can replace a damaged manifest. Immutable.
 /// </summary>
 /// <param name="Manifest">Null if the file is damaged.</param>
 /// <param name="IsStored">False if the file has an older manifest, because the disk was full.</param>

@@ -19,7 +19,7 @@ public sealed partial class ClusterPeerRequest
     [Field("0+", Meaning = Meaning.Opaque)]
     public ReadOnlyMemory<byte> Message { get; set; }
 
-    /// <summary>The ids of the controllers that the sender was started with, in ascending order. All nodes of a cluster need the same.</summary>
+    /// <summary>The ids of the controllers that the sender was started with, in ascending order. All nodes need the same.</summary>
     [Field("0+", Tag = 0, Tagged = "0+")]
     public List<int> Controllers { get; set; } = [];
 

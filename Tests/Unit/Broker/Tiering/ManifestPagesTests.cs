@@ -110,7 +110,7 @@ public class ManifestPagesTests
 
             foreach (var file in Directory.GetFiles(node.Partition.Log.Current!.Folder, "*.remote*").OrderDescending())
             {
-                var name = file.EndsWith(".remote", StringComparison.Ordinal) ? "manifest" : $"{Path.GetFileNameWithoutExtension(file)}.page";
+                var name = Path.GetExtension(file) == ".remote" ? "manifest" : $"{Path.GetFileNameWithoutExtension(file)}.page";
                 await node.PutAsync(RemoteKeys.Folder(id) + name, await File.ReadAllBytesAsync(file, Cancel), Cancel);
             }
 

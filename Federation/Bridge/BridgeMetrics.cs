@@ -29,7 +29,7 @@ internal sealed class BridgeMetrics
         metrics.Write("federation_bridge_written_records_total", "counter", "Records acknowledged over HTTP and gRPC.", Interlocked.Read(ref _written));
         metrics.Write("federation_bridge_read_records_total", "counter", "Records read over HTTP and gRPC.", Interlocked.Read(ref _read));
         metrics.Begin("federation_bridge_requests_total", "counter", "HTTP and gRPC requests for records, by their result: ok, or the reason of the error.");
-        foreach (var ((protocol, result), count) in _requests.OrderBy(static entry => $"{entry.Key}", StringComparer.Ordinal))
+        foreach (var ((protocol, result), count) in _requests.ToArray().OrderBy(static entry => $"{entry.Key}", StringComparer.Ordinal))
         {
             metrics.Sample(Interlocked.Read(ref count.Value), ("protocol", protocol), ("result", result));
         }

@@ -104,7 +104,8 @@ internal sealed class GatewayMetrics
             metrics.Sample(Interlocked.Read(ref _requests[(int)key]), ("api", key.ToString()));
         }
 
-        List<KeyValuePair<string, TenantMetrics>> tenants = [.. _tenants.OrderBy(static tenant => tenant.Key, StringComparer.Ordinal), new("", _otherTenants)];
+        List<KeyValuePair<string, TenantMetrics>> tenants =
+            [.. _tenants.ToArray().OrderBy(static tenant => tenant.Key, StringComparer.Ordinal), new("", _otherTenants)];
         OfTenants("federation_gateway_tenant_requests_total", "Requests from the tenant's clients.", static tenant => tenant.Requests);
         OfTenants("federation_gateway_tenant_received_bytes_total", "Bytes of requests from the tenant's clients.", static tenant => tenant.ReceivedBytes);
         OfTenants("federation_gateway_tenant_answered_bytes_total", "Bytes of answers to the tenant's clients.", static tenant => tenant.AnsweredBytes);

@@ -19,7 +19,7 @@ internal sealed partial class QuorumPeers(string clusterId, BrokerOptions option
     public List<int> Controllers { get; } = [.. options.Controllers.Select(static c => c.NodeId).Order()];
 
     /// <summary>Why other brokers and this one do not accept each other, for the message of a start that failed; empty if they do.</summary>
-    public string Refusals => string.Join(' ', _refusals.OrderBy(static refusal => refusal.Key).Select(static refusal => refusal.Value));
+    public string Refusals => string.Join(' ', _refusals.ToArray().OrderBy(static one => one.Key).Select(static one => one.Value));
 
     public async Task<RaftMessage?> AskAsync(int node, string endpoint, RaftMessage request, CancellationToken cancel)
     {

@@ -80,7 +80,6 @@ internal sealed class Audit(World world, Fed fed, Advice advice, Applications ap
         await (applications.Schemas is { } schemas ? schemas.RequireAsync(round) : Task.CompletedTask);
         await (applications.Worker is { } worker ? QueueChecks.RequireAsync(world, round, worker, after) : Task.CompletedTask);
         world.History.CopiedAgain.Clear();
-        world.History.HasForkOnKafka = false;
         (world.History.LedgerBeforeRestore, round.IsOver) = (null, true);
     }
 

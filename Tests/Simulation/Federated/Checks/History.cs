@@ -23,9 +23,6 @@ internal sealed class History
     /// <summary>The regions whose replica the operator has deleted at a broker in this round, so that it is copied again.</summary>
     public HashSet<string> CopiedAgain { get; } = [];
 
-    /// <summary>Whether a replica on Apache Kafka was a fork in this round. It is copied again once the fork is discarded.</summary>
-    public bool HasForkOnKafka { get; set; }
-
     /// <summary>Where regions have had to end the first partition of `orders`.</summary>
     public HashSet<(string Region, long Offset)> Cuts { get; } = [];
 

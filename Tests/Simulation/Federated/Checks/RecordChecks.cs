@@ -143,7 +143,6 @@ internal sealed class RecordChecks(World world, Round round)
             Rules.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
             foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
             {
-                world.History.HasForkOnKafka |= fork.InTopic is not null;
                 var name = fork.InTopic ?? fork.Topic;
                 var records = await world.ReadAsync(fork.Region.Name, name, isCommitted: false);
                 var isExplained = round.MayDiverge || Excuse.ForkOfLateWrites.If(BeginsWithLateWrites(topic, fork, records));

@@ -1,6 +1,5 @@
 using Protocol.Wire;
 using Tests.Simulation.Federated.Checks;
-using Tests.Simulation.Federated.Scenarios;
 
 namespace Tests.Simulation.Federated.Clients;
 
@@ -74,7 +73,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         catch (RequestFailedException e) when (e.Error == ErrorCode.OffsetOutOfRange)
         {
             // Only a log that is copied again may end below a position without a new leader epoch. Then: auto.offset.reset=earliest.
-            var isExplained = World.Plan.Has(Feature.ApacheKafka) || World.History.HasCopiedLogs;
+            var isExplained = World.History.HasCopiedLogs || World.History.CopiedAgain.Count > 0;
             Rules.Require("F2", Followers?.KeepPositions != true, $"without a fault, a follower is out of range at {_position}");
             Rules.Require("N5", isExplained, $"in {Region}, the reader's position {_position} is out of range");
             Excuse.ReaderOutOfRange.Use();

@@ -59,7 +59,7 @@ internal sealed class Followers(World world)
     public bool KeepPositions => world.IsCalm && _round?.RemovedRegion != Region;
 
     private bool MayLoseLogs => _round is { LosesDisks: true } or { RemovedRegion: not null }
-        || world.History is { CopiedAgain.Count: > 0 } or { HasForkOnKafka: true };
+        || world.History.CopiedAgain.Count > 0;
 
     public FollowingClient Connect(int deliveryTimeoutMs)
     {

@@ -40,7 +40,11 @@ public static class RepairRules
         static ImmutableSortedDictionary<string, FederatedTopic> Reserve(ImmutableSortedDictionary<string, FederatedTopic> topics) =>
             topics.SetItems(AfterRestore(topics).Where(topic => topics[topic.Key].ReservedEpoch == 0));
 
-        return image with { Topics = Reserve(image.Topics), Leaving = Reserve(image.Leaving), SignIns = image.SignIns.Clear() };
+        return image with
+        {
+            Topics = Reserve(image.Topics), Leaving = Reserve(image.Leaving), SignIns = image.SignIns.Clear(),
+            Tenants = Terms.EpochShifts.AfterRestore(image, isRunning: true),
+        };
     }
 
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>

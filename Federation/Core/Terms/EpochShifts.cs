@@ -17,8 +17,9 @@ internal static class EpochShifts
     /// <summary>What the switches that a ledger's backup lacks may have added. It is enough for dozens.</summary>
     private const long UnknownShift = 1 << 24;
 
-    /// <summary>The tenants of a ledger from a backup. A switch that it has caught has long ended.</summary>
-    public static TenantDirectory AfterRestore(FederationImage image)
+    /// <summary>The tenants of a ledger from a backup or an old disk.</summary>
+    /// <param name="isRunning">It has only learned of that later. Otherwise a switch that it has caught has long ended.</param>
+    public static TenantDirectory AfterRestore(FederationImage image, bool isRunning = false)
     {
         // The epochs of such topics come from the ledger, which may have forgotten fencing epochs.
         IEnumerable<string> RegionsOf(string tenant, TenantAccount account) => account.Clients is not null
@@ -31,7 +32,7 @@ internal static class EpochShifts
             var shift = routing.Shifts.Select(static one => one.Shift).DefaultIfEmpty().Max() + UnknownShift;
             var shifts = RegionsOf(tenant.Key, tenant.Value).Select(region => new RegionShift(region, shift)).ToImmutableArray();
             return shifts.IsEmpty ? tenants
-                : tenants.With(tenant.Value with { Clients = routing with { Change = null, Shifts = shifts } });
+                : tenants.With(tenant.Value with { Clients = routing with { Change = isRunning ? routing.Change : null, Shifts = shifts } });
         });
     }
 

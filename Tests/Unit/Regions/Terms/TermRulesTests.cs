@@ -122,7 +122,9 @@ public sealed class TermRulesTests
     {
         var backup = _ledger.Image;
         FailOver(Us, 20);
-        Assert.True(ClientRouting.Of(RepairRules.AfterRestore(backup), "demo").ShiftOf("ap") > Read(Ap));
+        Assert.All(
+            [RepairRules.AfterRestore(backup), RepairRules.AfterRollback(backup)],
+            image => Assert.True(ClientRouting.Of(image, "demo").ShiftOf("ap") > Read(Ap)));
     }
 
     [Theory]

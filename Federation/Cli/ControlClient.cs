@@ -33,8 +33,7 @@ internal sealed class ControlClient(
 {
     private const string UnknownOutcome = " Whether the change was made is not known: check that before you repeat it.";
 
-    /// <summary>A region answers the probe from memory.</summary>
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
 
     private readonly HttpClient _http = Open(credential, authority, settings);
 
@@ -103,10 +102,10 @@ internal sealed class ControlClient(
     }
 
     /// <summary>Why the control API does not answer; null if it does, also with a refusal.</summary>
-    public async Task<string?> ProbeAsync(CancellationToken cancel)
+    public async Task<string?> ProbeAsync(TimeSpan timeout, CancellationToken cancel)
     {
         using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        late.CancelAfter(ProbeTimeout);
+        late.CancelAfter(timeout);
         try
         {
             using var answer = await _http.GetAsync(new Uri(Address, AccessCalls.WhoAmI().Target), late.Token).ConfigureAwait(false);
@@ -114,7 +113,7 @@ internal sealed class ControlClient(
         }
         catch (Exception e) when (IsLost(e, cancel))
         {
-            return ReasonOf(e, ProbeTimeout);
+            return ReasonOf(e, timeout);
         }
     }
 
@@ -135,7 +134,7 @@ internal sealed class ControlClient(
     {
         var handler = OperatorToken.NewHandler(settings);
         Tenants.CredentialClients.Trust(handler, authority);
-        var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(60), DefaultRequestHeaders = { Authorization = credential } };
+        var http = new HttpClient(handler) { Timeout = RequestTimeout, DefaultRequestHeaders = { Authorization = credential } };
         return credential is null ? OperatorToken.Add(http, settings) : http;
     }
 

@@ -65,10 +65,10 @@ internal sealed class Invocation : InvocationConfiguration
 
     public void Say(string text) => Error.WriteLine($"fed: {text}");
 
-    private async Task<string?> ProbeAsync(Uri address, CancellationToken cancel)
+    private async Task<string?> ProbeAsync(Uri address, TimeSpan timeout, CancellationToken cancel)
     {
         using var client = new ControlClient(address, settings: Setting);
-        return await client.ProbeAsync(cancel).ConfigureAwait(false);
+        return await client.ProbeAsync(timeout, cancel).ConfigureAwait(false);
     }
 
     private (string?, Profile?) Choose()

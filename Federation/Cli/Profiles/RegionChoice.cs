@@ -1,21 +1,27 @@
 namespace Federation.Cli.Profiles;
 
 /// <summary>Which address of a profile a command uses: the first one that answers. One owner.</summary>
-/// <param name="probe">Returns why an address does not answer; null if it does.</param>
-internal sealed class RegionChoice(ProfileRegion[] regions, Func<Uri, CancellationToken, Task<string?>> probe, Action<string> say)
+/// <param name="probe">Returns why an address does not answer within a time; null if it does.</param>
+internal sealed class RegionChoice(ProfileRegion[] regions, Func<Uri, TimeSpan, CancellationToken, Task<string?>> probe, Action<string> say)
 {
+    /// <summary>A region answers the probe from memory.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
+
     private readonly List<string> _lost = [];
     private bool _isChosen = regions.Length == 1;
     private int _at;
 
     public Uri Address => HttpAddress.Parse(regions[_at].Url);
 
+    /// <summary>Giving up the last address gains nothing, and the region that is left is busiest when a failover is needed.</summary>
+    private TimeSpan Patience => _at + 1 == regions.Length ? ControlClient.RequestTimeout : ProbeTimeout;
+
     /// <summary>Finds an address that answers, so that no change is sent to a region that hangs.</summary>
     /// <param name="isRegional">Whether the request would mean something else in another region.</param>
     public async Task<Uri> ChooseAsync(bool isRegional, CancellationToken cancel)
     {
         var isNew = !_isChosen;
-        while (!_isChosen && await probe(Address, cancel).ConfigureAwait(false) is { } why)
+        while (!_isChosen && await probe(Address, Patience, cancel).ConfigureAwait(false) is { } why)
         {
             if (!TryLeave(why))
             {

@@ -62,6 +62,16 @@ public sealed class ProfileTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_slow_region_is_used_if_no_other_is_left()
+    {
+        var choice = new RegionChoice(
+            [new("eu", $"{_eu.Url}"), new("us", $"{_us.Url}")],
+            static (_, patience, _) => Task.FromResult(patience < TimeSpan.FromSeconds(20) ? "no answer" : null),
+            static _ => { });
+        Assert.Equal(_us.Url, await choice.ChooseAsync(isRegional: false, TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
     public async Task After_a_broken_connection_a_read_is_repeated_and_a_change_is_not()
     {
         _eu.Handler = http =>

@@ -62,7 +62,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
         Assert.Fail($"It no longer breaks {scenario.Breaks}. Search for another scenario with BUGS=\"{string.Join(' ', scenario.Bugs)}\"");
     }
 
-    [Theory(Explicit = true)]
+    [Theory]
     [MemberData(nameof(Files))]
     public Task Without_its_bugs_a_stored_scenario_passes(string file) => RequirePassAsync(Read(file) with { Bugs = [] });
 

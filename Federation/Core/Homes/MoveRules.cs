@@ -77,10 +77,22 @@ internal static class MoveRules
     }
 
     /// <summary>The ledger after a record about a topic's home.</summary>
-    public static FederationImage Apply(FederationImage image, FederationRecord.OfMove record) =>
-        image.Topics.TryGetValue(QualifiedName.Of(record.Tenant, record.Name), out var topic)
-            ? image.WithTopic(Terms.TermRules.After(image, topic, Apply(topic, record), record))
-            : image;
+    public static FederationImage Apply(FederationImage image, FederationRecord.OfMove record)
+    {
+        if (!image.Topics.TryGetValue(QualifiedName.Of(record.Tenant, record.Name), out var topic))
+        {
+            return image;
+        }
+
+        // The records of release d0d43aa give the image that its snapshots have. A failover during the upgrade needs its term at once.
+        if (image.Generations.IsEmpty && topic.Terms is null && record is not FederationRecord.HomeFenced { BeginsTerm: true })
+        {
+            return image.WithTopic(Apply(topic, record));
+        }
+
+        var noted = record is FederationRecord.ReplicaRejoined back ? KafkaRules.BeforeRejoin(topic, back) : topic;
+        return image.WithTopic(Terms.TermRules.After(image, topic, Apply(noted, record), record));
+    }
 
     /// <summary>The topic after a record about its home. A record that does not match the topic's state changes nothing.</summary>
     private static FederatedTopic Apply(FederatedTopic topic, FederationRecord.OfMove record) => record switch
@@ -146,7 +158,7 @@ internal static class MoveRules
             topic with { Forks = With(topic.Forks.Remove(earlier), ForkOf(topic, kept)) },
         FederationRecord.ForkKept kept => topic with { Forks = With(topic.Forks, ForkOf(topic, kept)) },
         FederationRecord.ForkSettled or FederationRecord.ForkReconciled or FederationRecord.ForkMissing => ForkRules.Apply(topic, record),
-        FederationRecord.ReplicaRejoined back => Rejoined(KafkaRules.BeforeRejoin(topic, back), back),
+        FederationRecord.ReplicaRejoined back => Rejoined(topic, back),
         _ => topic,
     };
 

@@ -95,15 +95,25 @@ public sealed class TermRulesTests
     public void A_failover_of_the_last_release_concerns_only_the_regions_that_have_yet_to_truncate()
     {
         var ledger = new FederationLedger();
-        ledger.Return(_ledger.Image);
+        ledger.Return(_ledger.Image with { Generations = [] });
         ledger.Apply(new FederationRecord.HomeMoved("demo", "orders", "us", 2, 0, IsFailover: true));
         ledger.Apply(new FederationRecord.HomeFenced("demo", "orders", [20, 30]));
         ledger.Apply(new FederationRecord.MoveEnded("demo", "orders", [20, 30], 0));
-        _ledger.Image = ledger.Image.WithTopic(ledger.Image.Topics["demo.orders"] with { Terms = null, Followed = null });
+        _ledger.Image = ledger.Image with { Generations = New.Generations };
+        Assert.Equal((null, null), (Orders.Terms, Orders.Followed));
 
         var inFork = Read(Ap);
         Discard(new(0, 20, 40));
         Assert.Equal((20, Term.NotTruncated), (Orders.EndOf(0, inFork), Orders.EndOf(0, epoch: 3)));
+    }
+
+    [Fact]
+    public void A_failover_during_the_upgrade_has_its_term()
+    {
+        _ledger.Image = _ledger.Image with { Generations = [] };
+        var read = Read(Ap);
+        _ledger.FailOver(Us, [20, 30]);
+        Assert.Equal((20, 1), (Orders.EndOf(0, read), Orders.FollowedBy(Ap)));
     }
 
     [Fact]

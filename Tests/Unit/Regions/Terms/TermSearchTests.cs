@@ -46,7 +46,7 @@ public sealed class TermSearchTests(ITestOutputHelper output)
             new NoteHome("demo", "orders", id) { IsOnKafka = isFirstKafka },
             new NoteKafkaReplica("demo", "orders", id, 1, second, isSecondKafka ? inSecond : null, IsFilling: false),
         ];
-        var image = commands.Aggregate(FederationImage.Empty, static (image, one) => FederationLedger.Simulate(image, one, default).After);
+        var image = commands.Aggregate(Homes.OrdersLedger.New, static (image, one) => FederationLedger.Simulate(image, one, default).After);
         return new(image.WithTopic(image.Topics[LedgerState.Name] with { Bug = bug }));
     }
 

@@ -12,6 +12,9 @@ internal sealed class OrdersLedger
     public static readonly RegionId Ap = new("ap");
     public static readonly Guid OrdersId = new("11111111-2222-3333-4444-555555555555");
 
+    /// <summary>A ledger that has begun a generation, as each new one does with its first record.</summary>
+    public static readonly FederationImage New = FederationImage.Empty with { Generations = [new(OrdersId, 0)] };
+
     public OrdersLedger(Dictionary<string, string>? configs = null)
     {
         Array.ForEach([Eu, Us, Ap], region => Do(new FederationCommand.JoinRegion(region)));
@@ -19,7 +22,7 @@ internal sealed class OrdersLedger
         Do(new FederationCommand.NoteHome("demo", "orders", OrdersId));
     }
 
-    public FederationImage Image { get; set; } = FederationImage.Empty;
+    public FederationImage Image { get; set; } = New;
 
     public FederatedTopic Orders => Image.Topics["demo.orders"];
 

@@ -31,8 +31,8 @@ internal static class EpochShifts
             var routing = ClientRouting.Of(image, tenant.Key);
             var shift = routing.Shifts.Select(static one => one.Shift).DefaultIfEmpty().Max() + UnknownShift;
             var shifts = RegionsOf(tenant.Key, tenant.Value).Select(region => new RegionShift(region, shift)).ToImmutableArray();
-            return shifts.IsEmpty ? tenants
-                : tenants.With(tenant.Value with { Clients = routing with { Change = isRunning ? routing.Change : null, Shifts = shifts } });
+            var raised = routing with { Change = isRunning ? routing.Change : null, Shifts = shifts };
+            return shifts.IsEmpty ? tenants : tenants.With(tenant.Value with { Clients = raised });
         });
     }
 

@@ -117,17 +117,7 @@ internal readonly struct EpochTranslation(Arrival arrival, TenantEpochs topics)
     /// <summary>Checksums do not cover the epochs of batches.</summary>
     private static WireRecords Label(WireRecords records, ReplicaEpochs replica)
     {
-        if (records.External is { } file)
-        {
-            var copy = GC.AllocateUninitializedArray<byte>(file.LengthBytes);
-            for (var copied = 0; copied < copy.Length;)
-            {
-                copied += file.CopyTo(copied, copy.AsSpan(copied));
-            }
-
-            records = new(copy);
-        }
-
+        records = records.External is null ? records : new(records.Load());
         var batches = MemoryMarshal.AsMemory(records.Memory).Span;
         var walk = new RecordBatchReader(batches);
         while (walk.MoveNext())

@@ -48,16 +48,10 @@ internal sealed class SkippedMarkers
         }
 
         // Our brokers have such markers only in records that came from Apache Kafka.
-        if (partition.Records.External is { } file
+        if (partition.Records.External is not null
             && (r.Connection.Moves.Arrival.IsRebuilt() || r.Connection.Homes.IsRebuilt(topic, Guid.Empty)))
         {
-            var copy = new byte[file.LengthBytes];
-            for (var at = 0; at < copy.Length;)
-            {
-                at += file.CopyTo(at, copy.AsSpan(at));
-            }
-
-            records = copy;
+            records = partition.Records.Load();
         }
 
         var (from, to) = (long.MaxValue, -1L);

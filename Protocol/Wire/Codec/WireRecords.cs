@@ -34,6 +34,23 @@ public readonly struct WireRecords
 
     /// <summary>Length in bytes; 0 for null.</summary>
     public int LengthBytes => External?.LengthBytes ?? Memory.Length;
+
+    /// <summary>The bytes in memory. Copies them if they are elsewhere.</summary>
+    public ReadOnlyMemory<byte> Load()
+    {
+        if (External is not { } external)
+        {
+            return Memory;
+        }
+
+        var copy = GC.AllocateUninitializedArray<byte>(external.LengthBytes);
+        for (var copied = 0; copied < copy.Length;)
+        {
+            copied += external.CopyTo(copied, copy.AsSpan(copied));
+        }
+
+        return copy;
+    }
 }
 
 /// <summary>

@@ -412,7 +412,8 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         const string Topic = "payments";
         await _regions.UntilAllVoteAsync();
         await _regions.FedAsync(
-            "ap", $"topic create {Topic} -p {Partitions} --home eu --mirror us --failover auto --accept-duplicates -c rpo.max=1h".Split(' '));
+            "ap",
+            $"topic create {Topic} -p {Partitions} --home eu --mirror us --failover auto --accept-duplicates -c rpo.max=1h".Split(' '));
         await _regions.FedAsync("ap", "topic", "alter", Topic, "--config", "rpo.max=0");
         using var local = Producer(_regions.Gateway("eu"));
         await WriteAsync(local, Topic, 1, 10, "acknowledged");

@@ -286,7 +286,9 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         List<Task>? lookUps = null;
         foreach (var topic in request.TopicData)
         {
-            var (name, id) = topic.TopicId == Guid.Empty ? (r.Connection.View.Names.TopicToCluster(topic.Name), Guid.Empty) : ("", r.Translation.IdToCluster(topic.TopicId));
+            var (name, id) = topic.TopicId == Guid.Empty
+                ? (r.Connection.View.Names.TopicToCluster(topic.Name), Guid.Empty)
+                : ("", r.Translation.IdToCluster(topic.TopicId));
             if (remote.HomeOf(name, id) is { } home && homes.Find(home, r.Connection.TenantName)?.Follow(name, homes.IdAtHome(id)) is { } lookUp)
             {
                 (lookUps ??= []).Add(lookUp);

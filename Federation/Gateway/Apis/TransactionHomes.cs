@@ -46,7 +46,9 @@ internal static class TransactionHomes
     public static string? WhyElsewhere(GatewayRequest r, string name, Guid id = default)
     {
         var remote = r.Connection.Homes.Topics;
-        if (remote.IsEmpty || remote.Find(id == Guid.Empty ? r.Connection.View.Names.TopicToCluster(name) : "", r.Translation.IdToCluster(id)) is not { } topic
+        if (remote.IsEmpty
+            || remote.Find(id == Guid.Empty ? r.Connection.View.Names.TopicToCluster(name) : "", r.Translation.IdToCluster(id))
+                is not { } topic
             || topic.Tenant != r.Tenant.Names.Tenant)
         {
             return null;

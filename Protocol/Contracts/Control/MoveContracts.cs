@@ -69,7 +69,8 @@ public sealed record MoveResource
 
     /// <summary>
     /// A message for the operator. It says what the move waits for, why the control node has refused it, or which open transactions the
-    /// old home has aborted. With `?evidence=true`, it also names the operator who has accepted a loss of records.
+    /// old home has aborted. If an operator has accepted that records are lost, a request with `?evidence=true` also gets that
+    /// operator's name here.
     /// </summary>
     public string? Reason { get; init; }
 

@@ -22,7 +22,15 @@ internal sealed class OrderApplication(string name, string folder, Func<string?,
     public int Acknowledged => Numbers("acked").Count();
 
     /// <summary>The first order that is not yet both acknowledged and billed.</summary>
-    public int Done => Enumerable.Range(0, Acknowledged + 1).Except(Numbers("read").Intersect(Numbers("acked"))).First();
+    public int Done
+    {
+        get
+        {
+            // The instances keep writing, so the count has to come from the same reading as the numbers.
+            var done = Numbers("read").Intersect(Numbers("acked")).ToHashSet();
+            return Enumerable.Range(0, done.Count + 1).First(number => !done.Contains(number));
+        }
+    }
 
     /// <summary>Whether the instance that was started last has billed an order.</summary>
     public bool NewestBills => Lines(_instances[^1], "read").Any();

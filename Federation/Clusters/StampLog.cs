@@ -6,6 +6,7 @@ using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Clusters;
 
@@ -21,7 +22,6 @@ internal static class StampLog
     private const short ListOffsetsVersion = 7;
     private const short CreateVersion = 7;
     private const int TimeoutMs = 2_500;
-    private const long Earliest = -2;
     private const int MaxLooks = 20;
 
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(50);

@@ -1,14 +1,13 @@
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Mirror;
 
 /// <summary>Asks the own region's cluster where tenants' schema logs end. It connects with the first question. Thread-safe.</summary>
 internal sealed class SchemaLogEnds(ClusterAddress cluster, string clientId) : IAsyncDisposable
 {
-    private const long Latest = -1;
-
     private readonly ClusterClient _client =
         new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, AsksAllBrokers = true }.Open();
 

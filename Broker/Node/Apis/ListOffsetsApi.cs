@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Protocol.Transport.Files;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 using AnsweredPartition = Protocol.Wire.Messages.ListOffsetsResponse.ListOffsetsTopicResponse.ListOffsetsPartitionResponse;
 using AskedPartition = Protocol.Wire.Messages.ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition;
 
@@ -19,14 +20,6 @@ namespace Broker.Node.Apis;
 internal sealed class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? remoteLimit = null)
     : Api<ListOffsetsRequest, ListOffsetsResponse>
 {
-    /// <summary>The timestamp that asks for the latest offset.</summary>
-    internal const long Latest = -1;
-
-    private const long Earliest = -2;
-    private const long MaxTimestamp = -3;
-    private const long EarliestLocal = -4;
-    private const long LatestTiered = -5;
-    private const long EarliestPendingUpload = -6;
     private const sbyte ReadCommitted = 1;
 
     private static readonly TimeSpan RepairPause = TimeSpan.FromMilliseconds(250);

@@ -4,6 +4,7 @@ using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 using AskedPartition = Protocol.Wire.Messages.ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition;
 
 namespace Broker.Node.Apis;
@@ -57,7 +58,7 @@ internal sealed class PartitionEnds(PartitionTable partitions, ClusterMember? cl
             Topics = [.. names.GroupBy(n => n.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
             {
                 Name = topic.Key,
-                Partitions = [.. topic.Select(n => new AskedPartition { PartitionIndex = n.Partition, Timestamp = ListOffsetsApi.Latest })],
+                Partitions = [.. topic.Select(n => new AskedPartition { PartitionIndex = n.Partition, Timestamp = Latest })],
             })],
         };
         try

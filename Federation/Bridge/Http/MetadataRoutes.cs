@@ -3,6 +3,7 @@ using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Acls;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 using Topic = Protocol.Wire.Messages.MetadataResponse.MetadataResponseTopic;
 
 namespace Federation.Bridge.Http;
@@ -48,7 +49,7 @@ internal static class MetadataRoutes
     {
         var isCommitted = call.Word("isolation", "read_committed", "read_uncommitted") == "read_committed";
         await FindAsync(call).ConfigureAwait(false);
-        await call.AnswerAsync(new(await AtAsync(TopicCalls.Earliest).ConfigureAwait(false), await AtAsync(TopicCalls.Latest).ConfigureAwait(false)), BridgeJson.Default.OffsetsAnswer)
+        await call.AnswerAsync(new(await AtAsync(Earliest).ConfigureAwait(false), await AtAsync(Latest).ConfigureAwait(false)), BridgeJson.Default.OffsetsAnswer)
             .ConfigureAwait(false);
 
         async Task<long> AtAsync(long timestampMs) => (await call.Session.AskAsync(

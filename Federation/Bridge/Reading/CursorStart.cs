@@ -1,5 +1,6 @@
 using Federation.Bridge.Sessions;
 using Kernel;
+using static Protocol.Wire.SpecialTimestamps;
 using Topic = Protocol.Wire.Messages.MetadataResponse.MetadataResponseTopic;
 
 namespace Federation.Bridge.Reading;
@@ -37,7 +38,7 @@ internal sealed class CursorStart(Session session, ReadOptions options, GatewayC
         if (cursor.TakesNewPartitions && topic.Partitions.Count > cursor.Positions.Count)
         {
             CheckCount(topic.Partitions.Count);
-            var added = await OffsetsAsync(topic, Enumerable.Range(cursor.Positions.Count, topic.Partitions.Count - cursor.Positions.Count), TopicCalls.Earliest).ConfigureAwait(false);
+            var added = await OffsetsAsync(topic, Enumerable.Range(cursor.Positions.Count, topic.Partitions.Count - cursor.Positions.Count), Earliest).ConfigureAwait(false);
             cursor.Positions.AddRange(added.OrderBy(static start => start.Key).Select(static start => new Position(start.Key, start.Value.Offset)));
         }
 
@@ -62,8 +63,8 @@ internal sealed class CursorStart(Session session, ReadOptions options, GatewayC
         }
 
         // Ask for the ends first. A record that arrives between the two requests is then read, whatever its time.
-        var ends = start.TimestampMs == TopicCalls.Earliest ? [] : await OffsetsAsync(topic, partitions, TopicCalls.Latest).ConfigureAwait(false);
-        var found = start.TimestampMs == TopicCalls.Latest ? ends : await OffsetsAsync(topic, partitions, start.TimestampMs ?? TopicCalls.Earliest).ConfigureAwait(false);
+        var ends = start.TimestampMs == Earliest ? [] : await OffsetsAsync(topic, partitions, Latest).ConfigureAwait(false);
+        var found = start.TimestampMs == Latest ? ends : await OffsetsAsync(topic, partitions, start.TimestampMs ?? Earliest).ConfigureAwait(false);
         if (start.Offset is { } wanted && ends.Values.Max(static end => end.Offset) is var last && wanted > last)
         {
             throw ProblemKind.Invalid.Error($"offset {wanted} is beyond the end of {TopicCalls.Describe(options.Topic)} in this region, which is {last}");
@@ -72,7 +73,7 @@ internal sealed class CursorStart(Session session, ReadOptions options, GatewayC
         return new(topic.TopicId, takesNewPartitions: options.Partitions.Count == 0, partitions.ConvertAll(partition => start switch
         {
             { Offset: { } offset } => new Position(partition, Math.Max(found[partition].Offset, Math.Min(offset, ends[partition].Offset))),
-            { TimestampMs: TopicCalls.Earliest } => new(partition, found[partition].Offset),
+            { TimestampMs: Earliest } => new(partition, found[partition].Offset),
             { TimestampMs: >= 0 } when found[partition].Offset >= 0 => new(partition, found[partition].Offset),
             _ => new(partition, ends[partition].Offset, ends[partition].Offset > 0 ? ends[partition].Epoch : -1),
         }));
@@ -87,7 +88,7 @@ internal sealed class CursorStart(Session session, ReadOptions options, GatewayC
 
         // This region may not have all partitions of a cursor yet.
         var partitions = cursor.Positions.Select(static position => position.Partition).Where(partition => partition < topic.Partitions.Count);
-        var ends = await OffsetsAsync(topic, partitions, TopicCalls.Latest).ConfigureAwait(false);
+        var ends = await OffsetsAsync(topic, partitions, Latest).ConfigureAwait(false);
         return new(cursor.TopicId, cursor.TakesNewPartitions, cursor.Positions.ConvertAll(position => position with { End = ends.GetValueOrDefault(position.Partition).Offset }));
     }
 

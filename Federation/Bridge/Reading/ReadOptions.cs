@@ -1,4 +1,5 @@
 using System.Globalization;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Bridge.Reading;
 
@@ -26,7 +27,7 @@ internal sealed record ReadOptions(string Topic, string From)
 }
 
 /// <summary>The beginning of a read. One of the members is set.</summary>
-/// <param name="TimestampMs">A time, or <see cref="Sessions.TopicCalls.Earliest"/> or <see cref="Sessions.TopicCalls.Latest"/>.</param>
+/// <param name="TimestampMs">A time, or <see cref="Earliest"/> or <see cref="Latest"/>.</param>
 internal readonly record struct StartPoint(long? TimestampMs = null, long? Offset = null, string? Cursor = null)
 {
     private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", "yyyy-MM-dd'T'HH:mmzzz", "yyyy-MM-dd'T'HH:mm'Z'", "yyyy-MM-dd"];
@@ -34,8 +35,8 @@ internal readonly record struct StartPoint(long? TimestampMs = null, long? Offse
     /// <summary>Throws <see cref="ProblemException"/>.</summary>
     public static StartPoint Parse(string text) => text switch
     {
-        "" or "earliest" or "start" => new(TimestampMs: Sessions.TopicCalls.Earliest),
-        "latest" or "end" => new(TimestampMs: Sessions.TopicCalls.Latest),
+        "" or "earliest" or "start" => new(TimestampMs: Earliest),
+        "latest" or "end" => new(TimestampMs: Latest),
         ['A', ..] => new(Cursor: text),
         _ when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) => new(Offset: offset),
 

@@ -4,6 +4,7 @@ using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using static Protocol.Wire.SpecialTimestamps;
 using Fetched = Protocol.Wire.Messages.FetchResponse.FetchableTopicResponse.PartitionData;
 using Topic = Protocol.Wire.Messages.MetadataResponse.MetadataResponseTopic;
 
@@ -213,7 +214,7 @@ internal sealed class TopicReader
     private async Task<Position?> FindDownloadAsync(GatewayConnection connection, List<Position> withheld, CancellationToken cancel)
     {
         var starts = withheld.Count == 0 ? []
-            : await connection.OffsetsAsync(_topic.Name!, withheld.Select(static at => at.Partition), TopicCalls.EarliestLocal, isCommitted: false, cancel).ConfigureAwait(false);
+            : await connection.OffsetsAsync(_topic.Name!, withheld.Select(static at => at.Partition), EarliestLocal, isCommitted: false, cancel).ConfigureAwait(false);
         return withheld.FindIndex(at => at.Offset < starts[at.Partition].Offset) is >= 0 and var found ? withheld[found] : null;
     }
 
@@ -337,8 +338,8 @@ internal sealed class TopicReader
         var leaderEpoch = _topic.Partitions[at.Partition].LeaderEpoch;
         if (data.ErrorCode != 0)
         {
-            var start = await connection.OffsetsAsync(_topic.Name!, [at.Partition], TopicCalls.Earliest, isCommitted: false, cancel).ConfigureAwait(false);
-            var end = mayCatchUp ? null : await connection.OffsetsAsync(_topic.Name!, [at.Partition], TopicCalls.Latest, isCommitted: false, cancel).ConfigureAwait(false);
+            var start = await connection.OffsetsAsync(_topic.Name!, [at.Partition], Earliest, isCommitted: false, cancel).ConfigureAwait(false);
+            var end = mayCatchUp ? null : await connection.OffsetsAsync(_topic.Name!, [at.Partition], Latest, isCommitted: false, cancel).ConfigureAwait(false);
             return new(start[at.Partition].Offset, end?[at.Partition].Offset ?? -1, leaderEpoch, mayCatchUp, null);
         }
 

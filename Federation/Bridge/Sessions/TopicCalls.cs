@@ -1,6 +1,7 @@
 using Kernel;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 using Topic = Protocol.Wire.Messages.MetadataResponse.MetadataResponseTopic;
 
 namespace Federation.Bridge.Sessions;
@@ -8,12 +9,6 @@ namespace Federation.Bridge.Sessions;
 /// <summary>Asks the gateway about topics. Members throw <see cref="ProblemException"/>.</summary>
 internal static class TopicCalls
 {
-    /// <summary>The timestamps with which ListOffsets asks for the ends of a partition.</summary>
-    public const long Latest = -1, Earliest = -2;
-
-    /// <summary>The timestamp that means the first offset which is not only in tiered storage.</summary>
-    public const long EarliestLocal = -4;
-
     private const short MetadataVersion = 12;
     private const short MinListOffsetsVersion = 4;
     private const short MaxListOffsetsVersion = 8;

@@ -6,6 +6,7 @@ using Federation.Core.Consumers;
 using Federation.Core.Grants;
 using Kernel.Ids;
 using Protocol.Transport.Clusters;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Control.Clients;
 
@@ -40,7 +41,7 @@ internal static class TenantQuestions
     private static async Task<Dictionary<string, AttachedLog>> ReadAttachedAsync(
         ClusterClient calls, ClusterLayout layout, CancellationToken cancel)
     {
-        var ends = await new ClusterLogs(calls, layout).OffsetsAsync(layout.Partitions, ClusterLogs.Latest, cancel).ConfigureAwait(false);
+        var ends = await new ClusterLogs(calls, layout).OffsetsAsync(layout.Partitions, Latest, cancel).ConfigureAwait(false);
         return new(
             from topic in layout.Topics
             let offsets = topic.Partitions.Select((_, index) => ends.GetValueOrDefault(new(topic.Name!, index), -1)).ToList()

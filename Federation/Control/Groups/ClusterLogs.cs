@@ -7,6 +7,7 @@ using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Control.Groups;
 
@@ -31,9 +32,6 @@ internal sealed record TopicCleanup(long RetentionMs, long RetentionBytes, bool 
 /// </summary>
 internal sealed class ClusterLogs(ClusterClient calls, ClusterLayout layout)
 {
-    /// <summary>The timestamps that mean the start and the end of a log.</summary>
-    public const long Earliest = -2, Latest = -1;
-
     // The highest versions that this class understands. Later ones of Produce have topic ids instead of names.
     private const short ListOffsetsVersion = 7;
     private const short DescribeConfigsVersion = 4;

@@ -7,6 +7,7 @@ using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Control.Verification;
 
@@ -17,8 +18,6 @@ internal sealed class LogDigester(ClusterAddress cluster, Clock clock) : IAsyncD
     private const short ConfigsVersion = 4;
     private const sbyte TopicResource = 2;
     private const sbyte ReadCommitted = 1;
-    private const long Earliest = -2;
-    private const long Latest = -1;
     private const int FetchBytes = 1024 * 1024;
 
     // A comparison of many partitions would otherwise use up the machine's ports.

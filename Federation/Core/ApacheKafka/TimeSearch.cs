@@ -1,4 +1,5 @@
 using Protocol.Wire.Records;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Core.ApacheKafka;
 
@@ -12,9 +13,6 @@ namespace Federation.Core.ApacheKafka;
 /// <param name="scanBytes">How many bytes of records it reads first. It reads at least half as many before a bisection's result.</param>
 internal sealed class TimeSearch(long timestamp, long answered, int scanBytes = 4 * 1024 * 1024)
 {
-    /// <summary>Asks for the record with the highest timestamp.</summary>
-    public const long MaxTimestamp = -3;
-
     private const int PagesPerScan = 16;
     private const long FirstStepBack = 16;
 

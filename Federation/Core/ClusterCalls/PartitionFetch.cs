@@ -4,6 +4,7 @@ using Federation.Core.RegionControl;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using static Federation.Core.RegionControl.RegionCall;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Federation.Core.ClusterCalls;
 
@@ -16,7 +17,6 @@ internal static class PartitionFetch
     // The last version with topic names instead of ids.
     private const short FetchVersion = 12;
     private const short ListOffsetsVersion = 8;
-    private const long EarliestLocal = -4;
     private const int WaitMs = 500;
 
     /// <summary>Less than other regions and `fed` wait.</summary>

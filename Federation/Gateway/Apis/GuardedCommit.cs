@@ -6,6 +6,7 @@ using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 using Described = Protocol.Wire.Messages.DescribeTransactionsResponse.DescribedTransaction;
 
 namespace Federation.Gateway.Apis;
@@ -19,7 +20,6 @@ namespace Federation.Gateway.Apis;
 internal sealed class GuardedCommit(GatewayRequest r, WriteGuard guard, string id)
 {
     private const short ListOffsetsVersion = 6;
-    private const long Latest = -1;
     private static readonly TimeSpan FirstPoll = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan LongestPoll = TimeSpan.FromMilliseconds(100);
 

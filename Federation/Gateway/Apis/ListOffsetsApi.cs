@@ -3,6 +3,7 @@ using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 using Topic = Protocol.Wire.Messages.ListOffsetsRequest.ListOffsetsTopic;
 using TopicAnswer = Protocol.Wire.Messages.ListOffsetsResponse.ListOffsetsTopicResponse;
 
@@ -14,8 +15,6 @@ namespace Federation.Gateway.Apis;
 /// </summary>
 internal sealed class ListOffsetsApi : LeaderApi<ListOffsetsRequest, ListOffsetsResponse, Topic, Topic.ListOffsetsPartition, TopicAnswer>
 {
-    private const long Latest = -1;
-
     protected override bool IsForHome(GatewayRequest r, Topic topic) => r.Tenant.Names.Owns(topic.Name) && AsksBundle(r, r.Tenant.Names.ToTenant(topic.Name), topic);
 
     protected override bool Knows(GatewayRequest r, ListOffsetsRequest request) => base.Knows(r, request) && !RemoteTopics(r, request).Any();

@@ -5,6 +5,7 @@ using Federation.Gateway.Upstream;
 using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using static Protocol.Wire.SpecialTimestamps;
 using Found = Protocol.Wire.Messages.ListOffsetsResponse.ListOffsetsTopicResponse.ListOffsetsPartitionResponse;
 
 namespace Federation.Gateway.Apis;
@@ -16,7 +17,6 @@ internal sealed class TimeSearches(GatewayRequest r, UpstreamBroker broker, List
     // The last version with topic names instead of ids.
     private const short FetchVersion = 12;
     private const short LocalStartVersion = 8;
-    private const long EarliestLocal = -4;
 
     // Clients wait 30 s. They ask again for the partitions that are left.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -56,7 +56,7 @@ internal sealed class TimeSearches(GatewayRequest r, UpstreamBroker broker, List
 
     private static IEnumerable<((string, int) Partition, long Time)> SearchesIn(GatewayRequest r, ListOffsetsRequest request) =>
         request.Topics.SelectMany(topic => topic.Partitions
-            .Where(asked => asked.Timestamp is >= 0 or TimeSearch.MaxTimestamp && MayHaveMarkers(r, topic.Name))
+            .Where(asked => asked.Timestamp is >= 0 or MaxTimestamp && MayHaveMarkers(r, topic.Name))
             .Select(asked => ((topic.Name, asked.PartitionIndex), asked.Timestamp)));
 
     private static bool MayHaveMarkers(GatewayRequest r, string name)

@@ -6,6 +6,7 @@ using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using static Protocol.Wire.SpecialTimestamps;
 using FetchedPartition = Protocol.Wire.Messages.FetchResponse.FetchableTopicResponse.PartitionData;
 
 namespace Federation.Mirror.Groups;
@@ -19,7 +20,6 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
 {
     private const string TopicName = "__consumer_offsets";
     private const int MaxWaitMs = 500;
-    private const long EarliestTimestamp = -2;
     private const int MaxPartitionBytes = 1024 * 1024;
     private const int MaxBytes = 8 * 1024 * 1024;
 
@@ -207,7 +207,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     {
         var question = new ListOffsetsRequest
         {
-            ReplicaId = -1, Topics = [new() { Name = TopicName, Partitions = [new() { PartitionIndex = partition, Timestamp = EarliestTimestamp }] }],
+            ReplicaId = -1, Topics = [new() { Name = TopicName, Partitions = [new() { PartitionIndex = partition, Timestamp = Earliest }] }],
         };
         using var reply = await leader.CallAsync<ListOffsetsRequest, ListOffsetsResponse>(question).ConfigureAwait(false);
         return reply.Message.Topics[0].Partitions[0] is { ErrorCode: 0 } found ? found.Offset : throw new IOException($"{TopicName}-{partition} does not say where it begins");

@@ -5,6 +5,7 @@ using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace SchemaRegistry.Service.Log;
 
@@ -28,9 +29,6 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
     private const int FetchBytes = 4 * 1024 * 1024;
     private const int MinPollMs = 50;
     private const sbyte ReadCommitted = 1;
-    private const long LatestTimestamp = -1;
-    private const long EarliestTimestamp = -2;
-    private const long EarliestLocalTimestamp = -4;
     private const short AllReplicas = -1;
 
     private readonly KafkaTopic _topic = new(options);
@@ -55,8 +53,8 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         var session = new Session(options.Identity(id), connect(), connect());
         _session = session;
         _pollMs = options.PollMs;
-        var start = await OffsetAsync(session, EarliestTimestamp, cancel);
-        return new SchemaLogBounds(id, start, await OffsetAsync(session, LatestTimestamp, cancel));
+        var start = await OffsetAsync(session, Earliest, cancel);
+        return new SchemaLogBounds(id, start, await OffsetAsync(session, Latest, cancel));
     }
 
     /// <inheritdoc />
@@ -139,7 +137,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
                 // The client exceeded its quota. Kafka answers at once without partitions, and ignores the connection until the throttle time is over.
                 await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(reply.Message.ThrottleTimeMs, 0, options.TimeoutMs)), options.Clock.Provider, cancel);
                 return new SchemaLogPage([], offset, offset);
-            case ErrorCode.OffsetOutOfRange when offset < await OffsetAsync(session, EarliestTimestamp, cancel):
+            case ErrorCode.OffsetOutOfRange when offset < await OffsetAsync(session, Earliest, cancel):
                 throw await BrokenAsync(session, $"{options.Topic} starts after offset {offset}: records were deleted");
             case ErrorCode.OffsetOutOfRange:
                 throw new SchemaLogLostException($"{options.Topic} does not reach to offset {offset}");
@@ -152,7 +150,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         var end = Math.Max(partition.LastStableOffset, 0);
 
         // Without records, everything up to the end was compacted away, unless the broker is still downloading it from tiered storage.
-        var isGap = partition.Records.LengthBytes == 0 && next < end && offset >= await OffsetAsync(session, EarliestLocalTimestamp, cancel);
+        var isGap = partition.Records.LengthBytes == 0 && next < end && offset >= await OffsetAsync(session, EarliestLocal, cancel);
         return new SchemaLogPage(records, isGap ? end : next, end) { LastEpoch = epoch };
     }
 

@@ -14,6 +14,7 @@ using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Network;
 using Tests.Simulation.Federated.Runtime;
 using Tests.Simulation.Federated.Scenarios;
+using static Protocol.Wire.SpecialTimestamps;
 using AnsweredPartition = Protocol.Wire.Messages.ListOffsetsResponse.ListOffsetsTopicResponse.ListOffsetsPartitionResponse;
 using AskedPartition = Protocol.Wire.Messages.ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition;
 
@@ -50,7 +51,7 @@ internal static class KafkaStandIn
     [Hook(typeof(ListOffsetsApi), "At")]
     public static AnsweredPartition OffsetFor(AskedPartition asked, Partition partition, long offset)
     {
-        offset = _asksForLogEnd && asked.Timestamp == ListOffsetsApi.Latest ? partition.LogEndOffset : offset;
+        offset = _asksForLogEnd && asked.Timestamp == Latest ? partition.LogEndOffset : offset;
         return new() { PartitionIndex = asked.PartitionIndex, Offset = offset, LeaderEpoch = partition.EpochAt(offset) };
     }
 

@@ -11,6 +11,7 @@ using Protocol.Contracts.Control;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Tests.Unit.Gateway;
+using static Protocol.Wire.SpecialTimestamps;
 
 namespace Tests.Unit.Control;
 
@@ -66,7 +67,7 @@ public sealed class GroupAdminTests : IDisposable
             },
             ListOffsetsRequest list => new ListOffsetsResponse
             {
-                Topics = [new() { Name = "acme.orders", Partitions = [new() { PartitionIndex = 0, Offset = list.Topics[0].Partitions[0].Timestamp == ClusterLogs.Latest ? 10 : 0 }] }],
+                Topics = [new() { Name = "acme.orders", Partitions = [new() { PartitionIndex = 0, Offset = list.Topics[0].Partitions[0].Timestamp == Latest ? 10 : 0 }] }],
             },
             _ => WireTypes.NewResponse(received.Key),
         });

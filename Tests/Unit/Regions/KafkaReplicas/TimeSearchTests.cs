@@ -1,4 +1,5 @@
 using Federation.Core.ApacheKafka;
+using Protocol.Wire;
 using Protocol.Wire.Records;
 
 namespace Tests.Unit.KafkaReplicas;
@@ -30,7 +31,7 @@ public sealed class TimeSearchTests
             Assert.Equal(_records.FirstOrDefault(record => record.Time >= time, (Offset: -1, Time: -1)).Offset, Search(time, scanBytes));
         }
 
-        Assert.Equal(_records.MaxBy(static record => record.Time).Offset, Search(TimeSearch.MaxTimestamp, scanBytes));
+        Assert.Equal(_records.MaxBy(static record => record.Time).Offset, Search(SpecialTimestamps.MaxTimestamp, scanBytes));
     }
 
     [Fact]

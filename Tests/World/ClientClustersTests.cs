@@ -28,6 +28,20 @@ public sealed class ClientClustersTests(ITestOutputHelper output)
         await new SwitchScenario(federation, output).LoseClusterAsync(libraries, kafka);
     }
 
+    [Theory(Explicit = true)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Applications_come_through_an_election_moves_and_switches(bool isOnKafka)
+    {
+        var libraries = FollowingLibrary.All();
+        await using var kafka = isOnKafka ? new KafkaBroker() : null;
+        await (kafka?.StartAsync() ?? Task.CompletedTask);
+        var us = kafka is null ? RegionPlan.Single("us") : RegionPlan.On("us", kafka.Bootstrap);
+        await using var federation = new TestFederation(RegionPlan.Of("eu", gateways: 1), us);
+        await federation.StartAsync();
+        await new SwitchScenario(federation, output).ElectAndMoveAsync(libraries);
+    }
+
     [Fact(Explicit = true)]
     public async Task Applications_follow_a_switch_to_Apache_Kafka_and_come_back()
     {

@@ -21,6 +21,24 @@ internal sealed class SwitchScenario(TestFederation federation, ITestOutputHelpe
         await applications.CheckAsync();
     }
 
+    /// <summary>Needs three brokers in eu. Each topic has a leader on each of them.</summary>
+    public async Task ElectAndMoveAsync(FollowingLibrary[] libraries)
+    {
+        await using var applications = await NewApplicationsAsync();
+        await ApplyAsync(applications, libraries, configs: "");
+        await applications.StartAsync(libraries, static name => [name]);
+        var broker = federation["eu"].With("broker")[^1];
+        await applications.ThroughAsync("election", broker.KillAsync, await CommitsAsync(applications));
+        await applications.ThroughAsync("return", broker.StartAsync, await CommitsAsync(applications));
+
+        string[] move = ["topic", "move", .. libraries.Select(static one => one.Name), "--accept-wait", "--to"];
+        await applications.ThroughAsync("move", () => FedAsync([.. move, "us"]));
+        await applications.ThroughAsync("switch", () => FedAsync("clients", "switch", "--to", "us", "--commit-wait", "1m"));
+        await applications.ThroughAsync("move back", () => FedAsync([.. move, "eu"]));
+        await applications.ThroughAsync("back", () => FedAsync("clients", "switch", "--back", "--commit-wait", "1m"));
+        await applications.CheckAsync();
+    }
+
     /// <param name="restarted">The broker of us, if it is to restart after the applications have arrived.</param>
     public async Task LoseClusterAsync(FollowingLibrary[] libraries, KafkaBroker? restarted = null)
     {

@@ -29,5 +29,11 @@ public static class HomeEpochs
     /// <summary>Whether a leader epoch is from <see cref="LabelOf"/>, so that no log has it.</summary>
     public static bool IsLabel(int epoch) => FencingEpochOf(epoch) is var home && epoch - FirstLeaderEpochOf(home) >= HalfOf(home);
 
+    /// <summary>
+    /// Whether a label is from before a cluster's fencing epoch. A gateway that asks with it has an older ledger than the cluster, so it
+    /// may lack the term of a truncation there.
+    /// </summary>
+    public static bool IsOutdated(int label, long fencingEpoch) => FencingEpochOf(label) < fencingEpoch;
+
     private static int HalfOf(long fencingEpoch) => fencingEpoch < Large ? 1 << 15 : 1 << 7;
 }

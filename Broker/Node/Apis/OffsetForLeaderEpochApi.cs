@@ -1,4 +1,5 @@
 using Broker.Node.Partitions;
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using AnsweredPartition = Protocol.Wire.Messages.OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset;
@@ -41,7 +42,11 @@ internal sealed class OffsetForLeaderEpochApi(PartitionTable partitions) : Api<O
             return new() { Partition = asked.Partition, ErrorCode = (short)error };
         }
 
-        if (partition.AreConsumersPaused || partition.IsEndExpectedOf(asked.LeaderEpoch))
+        // A gateway asks with a label if it takes the end from its ledger.
+        var isTooEarly = HomeEpochs.IsLabel(asked.LeaderEpoch)
+            ? HomeEpochs.IsOutdated(asked.LeaderEpoch, partition.Topic.Image.FencingEpoch)
+            : partition.IsEndExpectedOf(asked.LeaderEpoch);
+        if (partition.AreConsumersPaused || isTooEarly)
         {
             return new() { Partition = asked.Partition, ErrorCode = (short)ErrorCode.OffsetNotAvailable };
         }

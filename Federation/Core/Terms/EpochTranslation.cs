@@ -38,10 +38,15 @@ internal readonly struct EpochTranslation(Arrival arrival, TenantEpochs topics)
         }
     }
 
-    /// <summary>The cluster's epoch for that of a consumer's last record; -1 if the cluster cannot know where it ends.</summary>
-    public int ToRecord(ReplicaEpochs? replica, int epoch) => replica?.ToRecord(epoch) ?? (arrival.IsOnKafka ? -1 : epoch);
+    /// <summary>The epoch whose end the cluster is asked for, when a consumer asks for that of its last record.</summary>
+    public int ToQuestion(string topic, int epoch)
+    {
+        var replica = topics.Find(topic, Guid.Empty);
+        var known = ToRecord(replica, epoch);
+        return known < 0 && epoch >= 0 && replica is not null ? replica.LedgerLabel : known;
+    }
 
-    /// <summary>Completes the cluster's successful answer about <see cref="ToRecord"/>.</summary>
+    /// <summary>Completes the cluster's successful answer about <see cref="ToQuestion"/>.</summary>
     /// <param name="epoch">What the consumer has asked about.</param>
     /// <param name="mayBeAhead">The consumer may have read on in another region, so the end of this log says nothing.</param>
     public void Complete(string topic, EpochEnd answer, int epoch, bool mayBeAhead)
@@ -136,6 +141,9 @@ internal readonly struct EpochTranslation(Arrival arrival, TenantEpochs topics)
     /// <summary>Only after this error do all clients ask for the leader's epoch. See <see cref="ReplicaEpochs.Refused"/>.</summary>
     private static short AsFenced(ReplicaEpochs? replica, short error) =>
         replica?.Labels == true && error == (short)ErrorCode.UnknownLeaderEpoch ? (short)ErrorCode.FencedLeaderEpoch : error;
+
+    /// <summary>The cluster's epoch for that of a consumer's last record; -1 if the cluster cannot know where it ends.</summary>
+    private int ToRecord(ReplicaEpochs? replica, int epoch) => replica?.ToRecord(epoch) ?? (arrival.IsOnKafka ? -1 : epoch);
 
     /// <summary>An epoch from before a shift becomes the cluster's first. So the broker fences the client if it has had another.</summary>
     private int ToLeader(ReplicaEpochs? replica, int known) => known is < 0 or int.MaxValue ? -1

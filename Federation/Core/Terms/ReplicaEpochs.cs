@@ -54,6 +54,7 @@ internal sealed class ReplicaEpochs
         Source = !IsRebuiltFor(image, topic, tenant, region) || (IsHome && topic.HomeSince == 0) ? EpochSource.Cluster
             : !isUpgraded ? EpochSource.Unconverted
             : IsHome ? EpochSource.Home : EpochSource.Ledger;
+        LedgerLabel = isUpgraded ? HomeEpochs.LabelOf(topic.FencingEpoch, slot: 0) : -1;
         Lowest = Source switch
         {
             EpochSource.Home => HomeEpochs.FirstLeaderEpochOf(topic.HomeSince),
@@ -68,6 +69,12 @@ internal sealed class ReplicaEpochs
 
     /// <summary>The lowest epoch that a leader can have now. Clients with a lower one have to check their positions.</summary>
     public int Lowest { get; }
+
+    /// <summary>
+    /// The epoch with which a gateway asks our brokers before it answers from these terms. They refuse it if they know a later fencing
+    /// epoch. It is -1 while brokers of release d0d43aa may run. On Apache Kafka, a truncated topic has another id instead.
+    /// </summary>
+    public int LedgerLabel { get; }
 
     /// <summary>Whether the gateway gives the batches their epochs.</summary>
     public bool Labels => Source is EpochSource.Home or EpochSource.Ledger;
@@ -124,7 +131,9 @@ internal sealed class ReplicaEpochs
     /// <param name="found">The cluster's answer about <see cref="ToRecord"/>; negative if it has none.</param>
     public (int Epoch, long Offset) EndOf(int partition, int epoch, (int Epoch, long Offset) found)
     {
-        var end = Source == EpochSource.Cluster && found.Offset >= 0 ? Term.NotTruncated : _topic.EndOf(partition, epoch, Followed);
+        // A log that lacks the epoch may have replaced its records with those of an earlier one, which then ends too late.
+        var isInLog = Source == EpochSource.Cluster && found.Offset >= 0 && found.Epoch == epoch;
+        var end = isInLog ? Term.NotTruncated : _topic.EndOf(partition, epoch, Followed);
         return found.Offset >= 0 && found.Offset <= end ? (OfRecord(found.Epoch), found.Offset) : (epoch, end);
     }
 

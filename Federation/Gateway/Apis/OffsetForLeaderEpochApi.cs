@@ -66,6 +66,6 @@ internal sealed class OffsetForLeaderEpochApi
     {
         Partition = p.Partition,
         CurrentLeaderEpoch = p.CurrentLeaderEpoch,
-        LeaderEpoch = r.EpochTranslation.ToRecord(r.Epochs.Find(topic.Topic, Guid.Empty), p.LeaderEpoch),
+        LeaderEpoch = r.EpochTranslation.ToQuestion(topic.Topic, p.LeaderEpoch),
     }));
 }

@@ -2,6 +2,7 @@ using Broker.Core.Metadata;
 using Broker.Node;
 using Broker.Node.Partitions;
 using Hosting;
+using Kernel.Ids;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -81,6 +82,15 @@ public sealed class ExpectedOffsetsTests : IAsyncDisposable
         Assert.Equal((ErrorCode.None, 5L), await EndOfAsync(6));
     }
 
+    [Fact]
+    public async Task A_gateway_that_answers_from_its_ledger_waits_only_while_that_is_older_than_the_cluster()
+    {
+        _node.Topic("moved", mirror: new MirrorOrigin("eu", 3));
+        async Task<ErrorCode> AskAsync(long fencingEpoch) => (await EndOfAsync(HomeEpochs.LabelOf(fencingEpoch, slot: 0), "moved")).Error;
+        Assert.Equal(
+            [ErrorCode.OffsetNotAvailable, ErrorCode.None, ErrorCode.None], [await AskAsync(2), await AskAsync(3), await AskAsync(4)]);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _node.DisposeAsync();
@@ -94,9 +104,10 @@ public sealed class ExpectedOffsetsTests : IAsyncDisposable
     private void Append(long from, int records, int epoch) =>
         Assert.Equal(ErrorCode.None, _topic.Find(0)!.AppendMirrored(PartitionWorld.Batch(records: records, baseOffset: from, leaderEpoch: epoch), 1, 0).Error);
 
-    private async Task<(ErrorCode Error, long End)> EndOfAsync(int epoch)
+    private async Task<(ErrorCode Error, long End)> EndOfAsync(int epoch, string topic = "m")
     {
-        var request = new OffsetForLeaderEpochRequest { Topics = [new() { Topic = "m", Partitions = [new() { CurrentLeaderEpoch = -1, LeaderEpoch = epoch }] }] };
+        var request = new OffsetForLeaderEpochRequest { Topics = [new() { Topic = topic }] };
+        request.Topics[0].Partitions.Add(new() { CurrentLeaderEpoch = -1, LeaderEpoch = epoch });
         var answer = (await _node.AskAsync<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>(request)).Topics[0].Partitions[0];
         return ((ErrorCode)answer.ErrorCode, answer.EndOffset);
     }

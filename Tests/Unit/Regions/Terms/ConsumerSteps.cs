@@ -49,8 +49,13 @@ internal sealed class ConsumerSteps(History state)
 
     private Consumer Validate()
     {
-        var replica = _region.Gateway.EpochsIn(_region.Id).Find(Name, Guid.Empty);
-        var found = _region.EndOf(Gateway.ToRecord(replica, _consumer.LastEpoch));
+        var asked = Gateway.ToQuestion(Name, _consumer.LastEpoch);
+        if (_region.Refuses(asked))
+        {
+            return _consumer;
+        }
+
+        var found = _region.EndOf(asked);
         var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset
         {
             LeaderEpoch = found.Epoch, EndOffset = found.Offset,
@@ -62,21 +67,17 @@ internal sealed class ConsumerSteps(History state)
             : _consumer with { Validates = false, Position = answer.EndOffset, LastEpoch = answer.LeaderEpoch };
     }
 
-    private Consumer Reset()
-    {
-        var answer = new ListOffsetsResponse { Topics = [new() { Name = Name }] };
-        answer.Topics[0].Partitions.Add(new() { LeaderEpoch = _region.AcceptsWrites ? _region.LeaderEpoch : _region.Log?.Epoch ?? 0 });
-        Gateway.ToTenant(answer);
-        return _consumer with { Resets = false, Validates = false, Position = _region.End,
-            LastEpoch = answer.Topics[0].Partitions[0].LeaderEpoch };
-    }
+    /// <summary>The Java client checks no position that it has got from a reset.</summary>
+    private Consumer Reset() => _consumer with { Resets = false, Validates = false, Position = _region.End, LastEpoch = -1 };
 
     private Consumer Fetch()
     {
         var replica = _region.Gateway.EpochsIn(_region.Id).Find(Name, Guid.Empty)!;
         if (_consumer.Position >= _region.End)
         {
-            return _consumer with { Resets = _consumer.Position > _region.End && !replica.MayArrive(partition: 0, _consumer.Position) };
+            var waits = replica.MayArrive(partition: 0, _consumer.Position)
+                || (replica.Source == EpochSource.Ledger && _region.Refuses(replica.LedgerLabel));
+            return _consumer with { Resets = _consumer.Position > _region.End && !waits };
         }
 
         var record = Log.Cut(_region.Log, _consumer.Position + 1)!;

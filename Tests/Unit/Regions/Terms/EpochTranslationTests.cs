@@ -127,6 +127,28 @@ public sealed class EpochTranslationTests
         Assert.Equal(end, answer.EndOffset);
     }
 
+    /// <summary>The log of ap has the leader epoch 4 up to offset 9, and none of epoch 5 any more.</summary>
+    [Theory]
+    [InlineData(5, 5)]
+    [InlineData(4, 9)]
+    public void A_consumer_whose_records_were_replaced_by_those_of_an_earlier_epoch_goes_back_to_the_term(int epoch, long end)
+    {
+        var ours = new OrdersLedger();
+        ours.FailOver(Us, [5, 7]);
+        ours.Report([5, 7], Ap);
+        var answer = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult.EpochEndOffset { LeaderEpoch = 4, EndOffset = 9 };
+        new EpochTranslation(Arrival.None, new(ours.Image, "demo", Ap, isUpgraded: true)).Complete(Name, answer, epoch, mayBeAhead: false);
+        Assert.Equal(end, answer.EndOffset);
+    }
+
+    [Fact]
+    public void The_cluster_is_asked_with_the_ledgers_fencing_epoch_if_the_terms_will_answer()
+    {
+        Assert.Equal(
+            (HomeEpochs.LabelOf(2, slot: 0), -1, 7),
+            (Gateway(Us).ToQuestion(Name, _before), Gateway(Us).ToQuestion(Name, -1), Gateway(Us).ToQuestion("demo.other", 7)));
+    }
+
     [Fact]
     public void Only_a_position_that_the_topic_is_known_to_have_reached_waits_for_a_mirror()
     {

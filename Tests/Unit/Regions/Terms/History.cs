@@ -26,6 +26,9 @@ internal sealed record Region(RegionId Id, bool IsKafka, Log? Log, int Elections
     /// <summary>Apache Kafka has deleted the log with its fork, and the ledger does not know the new one yet.</summary>
     public bool IsDeleted { get; init; }
 
+    /// <summary>The fencing epoch in which our brokers have last truncated the log. They may know a later one.</summary>
+    public long FencingEpoch { get; init; }
+
     /// <summary>Our brokers announce the epoch of a copied log if that is higher.</summary>
     public int LeaderEpoch => Math.Max(Elections, Log?.Epoch ?? 0);
 
@@ -34,6 +37,9 @@ internal sealed record Region(RegionId Id, bool IsKafka, Log? Log, int Elections
     /// <summary>The broker's check of the epoch that a client knows (KIP-320).</summary>
     public ErrorCode Check(int known) => known == -1 || known == LeaderEpoch ? ErrorCode.None
         : known < LeaderEpoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.UnknownLeaderEpoch;
+
+    /// <summary>Whether the broker refuses OffsetForLeaderEpoch, because the gateway's ledger is older than the cluster.</summary>
+    public bool Refuses(int epoch) => HomeEpochs.IsLabel(epoch) && HomeEpochs.IsOutdated(epoch, FencingEpoch);
 
     /// <summary>The broker's answer to OffsetForLeaderEpoch (KIP-101).</summary>
     public (int Epoch, long Offset) EndOf(int epoch)

@@ -138,7 +138,10 @@ internal sealed class RegionSteps(History state)
             $"fork {ranges[0]}",
             _ => new NoteFork(Tenant, Orders, cut.Region, cut.FencingEpoch, ranges, name) { IsInPlace = mirror.IsKafka });
         mirror = mirror.IsKafka ? mirror with { Log = null, Elections = 0, IsDeleted = true }
-            : mirror with { Log = Log.Cut(mirror.Log, ranges[0].From), Elections = mirror.LeaderEpoch + 1 };
+            : mirror with
+            {
+                Log = Log.Cut(mirror.Log, ranges[0].From), Elections = mirror.LeaderEpoch + 1, FencingEpoch = cut.FencingEpoch,
+            };
         var ledger = !mirror.IsKafka ? kept
             : kept.After("discard", _ => new SettleFork(Tenant, Orders, name, Discard: true), _ => new NoteDiscarded(Tenant, Orders, name));
         return ($"{mirror.Id} removes its fork", state.With(_mirror, mirror with { AcceptsWrites = false }) with { Ledger = ledger });

@@ -160,7 +160,8 @@ internal static class MoveCommands
                 foreach (var fork in (moves.Forks ?? []).Where(fork => fork.State != "lost" && !Array.Exists(moves.Moves, move =>
                     (move.Tenant, move.Fork) == (fork.Tenant, fork.Fork) && move.Loss is "kept" or "reconciled")))
                 {
-                    Output.Say($"{fork.Tenant}.{fork.Topic}: {fork.Region} still keeps {fork.Records} records that the home lacks as fork {fork.Fork}"
+                    var records = fork.State == "reconciled" ? "records" : "records that the home lacks";
+                    Output.Say($"{fork.Tenant}.{fork.Topic}: {fork.Region} still keeps {fork.Records} {records} as fork {fork.Fork}"
                         + (fork.State == "kept" ? "" : $" ({fork.State})"));
                 }
 

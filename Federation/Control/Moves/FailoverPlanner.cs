@@ -83,7 +83,10 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         var clients = report is { SilentSinceMs: null } ? report.Clients.Where(c => IsLost(c.Tenant)) : null;
         var (unmirrored, unlistedTopics) = inventory is null ? ([], []) : await inventory.ConfigureAwait(false);
         var atRisk = unmirrored.ExceptBy(homes.Select(static one => (one.Tenant.Name, one.Name)), static one => (one.Tenant, one.Name))
-            .Select(static one => new PlannedFailover(one.Tenant, one.Name, To: null, one.Records ?? -1, LagMs: -1, [])).ToList();
+            .Select(one => new PlannedFailover(one.Tenant, one.Name, To: null, one.Records ?? -1, LagMs: -1, [])
+            {
+                MayLackMore = clients is null,
+            }).ToList();
         var counts = unmirrored.ToLookup(static one => (one.Tenant, one.Name), static one => one.Records);
         string[] unknown = clients is null
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
@@ -116,7 +119,8 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
                 .. topics.Select(one => Describe(one.Topic, one.To, one.Replicas, mirrors.Gateways.Of(one.Topic).Ends) with
                     {
                         Refusal = one.Refusal,
-                        MayLackMore = one.Replicas.Any(replica => report is not { SilentSinceMs: null } || !HearsHome(replica)),
+                        MayLackMore = (one.To is null && clients is null)
+                            || one.Replicas.Any(replica => report is not { SilentSinceMs: null } || !HearsHome(replica)),
                     })
                     .Select(one => one with { Records = counts[(one.Tenant, one.Topic)].FirstOrDefault() ?? one.Records }),
                 .. atRisk,

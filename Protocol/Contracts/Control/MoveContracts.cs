@@ -168,7 +168,7 @@ public sealed record FailoverPlan(
 public sealed record PlannedFailover(string Tenant, string Topic, string? To, long Records, long LagMs, AtRiskResource[] AtRisk)
 {
     /// <summary>
-    /// The mirror does not hear from the home, which may have acknowledged further records. So <see cref="Records"/> and
+    /// The home is not heard from, and may have acknowledged further records. So <see cref="Records"/> and
     /// <see cref="LagMs"/> are only lower bounds.
     /// </summary>
     public bool MayLackMore { get; init; }

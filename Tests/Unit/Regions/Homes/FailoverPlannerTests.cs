@@ -68,6 +68,18 @@ public sealed class FailoverPlannerTests : IDisposable
         Assert.Equal(["the clients of eu, and which records it has acknowledged since its last message: it does not answer"], plan.Unknown);
     }
 
+    [Fact]
+    public async Task The_count_of_a_topic_without_a_mirror_is_a_lower_bound_if_its_region_does_not_answer()
+    {
+        var ledger = new MemoryLedger(Clock.System);
+        Array.ForEach([Eu, Us], region => ledger.Execute(new FederationCommand.JoinRegion(region)));
+        ledger.Execute(new FederationCommand.CreateTopic("demo", "alone", 1, "eu", [], new Dictionary<string, string>()));
+        var groups = new GroupAdmin(static () => [], static _ => null, Clock.System);
+        var planner = new FailoverPlanner(ledger, new HomeMoves(ledger, new Links(), Clock.System), groups, static _ => null);
+        var (_, plan) = await planner.PlanAsync("eu", to: null, TestContext.Current.CancellationToken);
+        Assert.True(Assert.Single(plan!.Topics).MayLackMore);
+    }
+
     /// <summary>Region ap has started again since eu was lost, so its link does not know where its mirror ends. Region us has the last record of partition 1.</summary>
     [Fact]
     public async Task A_plan_counts_the_records_of_all_mirrors_also_after_their_restart()

@@ -56,6 +56,7 @@ public sealed class StampRulesTests
         Assert.Equal(["demo.alone", "demo.orders", "demo.local"], Reports.Select(static one => one.Subject.Name));
         const string Times = "from 1970-01-01 00:02:00 UTC, but it ran until at least 1970-01-01 00:05:00 UTC";
         Assert.All(Reports, static one => Assert.EndsWith(Times, one.Evidence, StringComparison.Ordinal));
+        Assert.Equal([false, true, false], Reports.Select(static one => one.Remedy.Contains("only those", StringComparison.Ordinal)));
         Array.ForEach(["alone", "orders", "local"], name => _ledger.Do(new FederationCommand.CloseLoss("demo", name, "eu")));
         Run(seconds: 120);
         Assert.Empty(Reports);

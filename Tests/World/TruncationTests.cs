@@ -37,11 +37,68 @@ public sealed class TruncationTests(ITestOutputHelper output)
         await RunAsync(kafka, libraries);
     }
 
-    private static async Task WriteAsync(TestTenant tenant, string region, int[] numbers)
+    /// <summary>The old disk still has the member, so nothing else makes it join again.</summary>
+    [Fact]
+    public async Task A_member_skips_no_record_after_an_old_disk_under_a_topic_without_a_mirror()
+    {
+        RealParts.PythonWith("kafka");
+        await using var federation = TestFederation.OfSingleMachines("us", "eu");
+        await federation.StartAsync();
+        var (tenant, eu) = (await federation.NewTenantAsync(), federation["eu"][1]);
+        await tenant.FedAsync("us", "topic", "create", Topic, "--home", "eu", "--partitions", "1");
+        await tenant.FedAsync("us", "topic", "create", "busy", "--home", "eu", "--partitions", "1");
+        await WriteAsync(tenant, "eu", Shared);
+        var folder = Directory.CreateTempSubdirectory("federation-truncation-").FullName;
+        try
+        {
+            var command = await FollowingLibrary.BuildAsync("kafka-python", folder);
+            await using var consumer = await StartAsync(new("kafka-python", "kafka-python"), command, new(tenant.Credential, "eu"), folder);
+            await eu.KillAsync();
+            var old = eu.SaveDisk();
+            await eu.StartAsync();
+            await WriteAsync(tenant, "eu", Lost);
+            await UntilReadAsync([consumer], Lost);
+            await UntilStampedAsync(federation, tenant);
+
+            consumer.Freeze();
+            await eu.KillAsync();
+            eu.RestoreDisk(old);
+            await eu.StartAsync();
+            await WriteAsync(tenant, "eu", Later);
+            consumer.Thaw();
+            await UntilReadAsync([consumer], Later);
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    /// <summary>Region eu appends a stamp only after it has told the ledger of the one before.</summary>
+    private static Task UntilStampedAsync(TestFederation federation, TestTenant tenant)
+    {
+        long Count()
+        {
+            var config = new ConsumerConfig { BootstrapServers = federation["eu"].Brokers, GroupId = "probe" };
+            using var probe = new ConsumerBuilder<Ignore, Ignore>(config).SetLogHandler(static (_, _) => { }).Build();
+            return probe.QueryWatermarkOffsets(new("__federation_stamps", 0), Wait.Limit).High.Value;
+        }
+
+        var before = Count();
+        return Wait.UntilAsync(
+            async () =>
+            {
+                await WriteAsync(tenant, "eu", [0], "busy");
+                return Count() > before + 1;
+            },
+            () => federation.Output);
+    }
+
+    private static async Task WriteAsync(TestTenant tenant, string region, int[] numbers, string topic = Topic)
     {
         var config = new ProducerConfig(tenant.Client(region)) { EnableIdempotence = true };
         using var producer = new ProducerBuilder<string, string>(config).SetLogHandler(static (_, _) => { }).Build();
-        await Task.WhenAll(numbers.Select(number => producer.ProduceAsync(Topic, new() { Key = $"{number}", Value = "" })));
+        await Task.WhenAll(numbers.Select(number => producer.ProduceAsync(topic, new() { Key = $"{number}", Value = "" })));
     }
 
     private static async Task<ServerProcess> StartAsync(FollowingLibrary library, string[] command, ClientPlace place, string folder)

@@ -24,7 +24,7 @@ public sealed record LossFacts(LostHome Home, long FencingEpoch, ImmutableArray<
     /// <summary>What the stamps of the region's cluster have shown; null if the loss is known in another way.</summary>
     public Recovery.Rollback? Rollback { get; init; }
 
-    /// <summary>The topic had mirrors at the <see cref="Rollback"/>. See <see cref="Recovery.StampRules.AwaitsRestore"/>.</summary>
+    /// <summary>A restore has to follow the <see cref="Rollback"/>. See <see cref="Recovery.StampRules.AwaitsRestore"/>.</summary>
     public bool NeedsRestore { get; init; }
 }
 

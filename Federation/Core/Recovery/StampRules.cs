@@ -8,7 +8,8 @@ namespace Federation.Core.Recovery;
 
 /// <summary>
 /// The ledger's rules for the stamps of clusters. If a cluster lacks a remembered stamp, each topic with its home there gets a loss report,
-/// and those with mirrors are restored from them. A part of <see cref="FederationLedger"/>. Pure.
+/// and is restored. Without a mirror, that only sends its consumers back, for which Apache Kafka would have to hold writes. A part of
+/// <see cref="FederationLedger"/>. Pure.
 /// </summary>
 internal static class StampRules
 {
@@ -84,7 +85,8 @@ internal static class StampRules
             [
                 new(new(region, null), topic.FencingEpoch, Start: [-1])
                 {
-                    HasReturned = true, Rollback = rollback, NeedsRestore = topic.Home == region && !topic.Mirrors.IsEmpty,
+                    HasReturned = true, Rollback = rollback,
+                    NeedsRestore = topic.Home == region && (!topic.Mirrors.IsEmpty || !topic.IsOnKafka(region)),
                 },
             ]),
         }));

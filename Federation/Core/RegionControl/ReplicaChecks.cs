@@ -62,9 +62,12 @@ public sealed class ReplicaChecks
     public ReplicaChecks(RegionMachine machine, FederationImage image, bool hasStamps = false)
     {
         (_machine, Late, _stamps) = (machine, new(machine), hasStamps ? new(machine) : null);
-        var mirrored = TopicsOf(image).Where(topic => topic is not { Mirrors.IsEmpty: true, FormerMirrors.IsEmpty: true } && topic.Bug != PlantedBug.WritesNotHeld
-            && (topic.IsIn(machine.Region) || topic.FormerMirrorIn(machine.Region) is not null));
-        _held = [.. mirrored.Select(static topic => topic.HomeId!.Value)];
+        var here = TopicsOf(image).FindAll(topic =>
+            topic.Bug != PlantedBug.WritesNotHeld && (topic.IsIn(machine.Region) || topic.FormerMirrorIn(machine.Region) is not null));
+        var mirrored = here.FindAll(static topic => topic is not { Mirrors.IsEmpty: true, FormerMirrors.IsEmpty: true });
+
+        // Without a mirror, only the stamp can show an old disk. Consumers would skip what is written before that.
+        _held = [.. (hasStamps ? here : mirrored).Select(static topic => topic.HomeId!.Value)];
         _uncompared = [.. mirrored.Where(static topic => RpoRules.Applies(topic.Configs)).Select(static topic => topic.HomeId!.Value)];
         machine.Start(Release());
     }
@@ -72,7 +75,7 @@ public sealed class ReplicaChecks
     /// <summary>The mirrors for which a broker that starts has stopped waiting.</summary>
     internal LateMirrors Late { get; }
 
-    /// <summary>Whether the topic with this id may still lack records that its mirrors have. Thread-safe.</summary>
+    /// <summary>Whether the topic with this id may still lack records that it has had. Thread-safe.</summary>
     public bool IsHeld(Guid topicId) => _held is { IsEmpty: false } held && held.Contains(topicId);
 
     /// <summary>Whether the topic with this id has rpo.max, and no mirror has confirmed yet that the home lacks no records. There is no time limit. Thread-safe.</summary>

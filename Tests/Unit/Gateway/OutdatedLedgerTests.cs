@@ -8,7 +8,8 @@ using Tests.Unit.Tenancy;
 namespace Tests.Unit.Gateway;
 
 /// <summary>
-/// The gateway of eu, which mirrors "orders" from Apache Kafka. Its ledger has the fencing epoch 1. A consumer is beyond the log's end.
+/// The gateway of eu, which has a mirror of "orders" and labels its batches. Its ledger has the fencing epoch 1. A consumer is beyond the
+/// log's end.
 /// </summary>
 public sealed class OutdatedLedgerTests
 {
@@ -19,9 +20,11 @@ public sealed class OutdatedLedgerTests
     [InlineData(2, ErrorCode.OffsetNotAvailable, ErrorCode.NotLeaderOrFollower)]
     public async Task The_consumer_waits_while_the_cluster_has_a_later_fencing_epoch(long inCluster, ErrorCode ofCheck, ErrorCode ofFetch)
     {
-        var (id, ledger) = (Guid.NewGuid(), new LedgerView(Accounts.Ledger()));
+        var (id, state) = (Guid.NewGuid(), Accounts.Ledger());
+        var ledger = new LedgerView(state);
         ledger.Do(new FederationCommand.CreateTopic("demo", "orders", 1, "us", ["eu"], new Dictionary<string, string>()));
-        ledger.Do(new FederationCommand.NoteHome("demo", "orders", id) { IsOnKafka = true });
+        ledger.Do(new FederationCommand.NoteHome("demo", "orders", id));
+        state.Return(state.Image.WithTopic(state.Image.Topics[Name] with { IsRebuilt = true }));
         await using var broker = new FakeBroker { Topics = [new() { Name = Name, TopicId = id, Partitions = [new() { LeaderId = 1 }] }] };
         broker.Answer = received => new(Answer(received.Message, inCluster) ?? broker.DefaultMetadata());
         await using var door = await Door.OpenAsync(broker, directory: ledger);

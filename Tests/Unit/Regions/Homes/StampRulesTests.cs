@@ -12,13 +12,14 @@ public sealed class StampRulesTests
     private readonly OrdersLedger _ledger = new();
     private readonly MachineDriver _driver = new(Eu) { HasSafeDefaults = true };
     private readonly List<ClusterStamp> _log = [];
+    private readonly Guid _aloneId = Guid.NewGuid();
     private long _appended;
     private bool _isCutOff;
 
     public StampRulesTests()
     {
         _ledger.Do(new FederationCommand.CreateTopic("demo", "alone", 1, "eu", [], new Dictionary<string, string>()));
-        _ledger.Do(new FederationCommand.NoteHome("demo", "alone", Guid.NewGuid()));
+        _ledger.Do(new FederationCommand.NoteHome("demo", "alone", _aloneId));
     }
 
     private IEnumerable<Finding> Reports => TopicChecks.Of(_ledger.Image, nowMs: 0).Where(static one => one.Code == "loss-open");
@@ -71,7 +72,19 @@ public sealed class StampRulesTests
         Assert.True(checks.IsHeld(OrdersId));
         Assert.True(_ledger.Orders.Move!.IsRestore);
         Assert.False(_ledger.Orders.AwaitsRestore());
-        Assert.Null(_ledger.Image.Topics["demo.alone"].Move);
+        Assert.True(checks.IsHeld(_aloneId));
+        Assert.True(_ledger.Image.Topics["demo.alone"].Move!.IsRestore);
+    }
+
+    [Fact]
+    public void A_topic_without_a_mirror_waits_only_for_the_check_of_the_stamp()
+    {
+        _log.Add(new(Guid.NewGuid(), Offset: 0, AtMs: 9));
+        Stamp(_log[0], rollback: null);
+        var checks = new ReplicaChecks(_driver.Machine, _ledger.Image, hasStamps: true);
+        Assert.True(checks.IsHeld(_aloneId));
+        Run(seconds: 0);
+        Assert.False(checks.IsHeld(_aloneId));
     }
 
     [Fact]
@@ -117,7 +130,8 @@ public sealed class StampRulesTests
             StampCall.ListTopics => new[] { "demo.alone", "demo.local" },
             RegionCall.Execute when _isCutOff => new RegionFailure("no quorum"),
             RegionCall.Execute execute => _ledger.Do(execute.Command),
-            RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region is null ? null : "eu", 1, [10, 7]) },
+            RegionCall.ReadReplicas { Region: null } => new ReplicaState[] { new(OrdersId, null, 1, [10, 7]), new(_aloneId, null, 1, [3]) },
+            RegionCall.ReadReplicas => new ReplicaState[] { new(OrdersId, "eu", 1, [10, 7]) },
             _ => null,
         };
     });

@@ -133,7 +133,8 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         var cluster = before.FindCluster(name) ?? before.Clusters.GetValueOrDefault(name);
         var tenants = cluster is null ? [] : TenantsOn(before, cluster);
         var isLost = acceptsLoss && cluster is { IsMember: true, IsDefault: false } && before.Regions.ContainsKey(cluster.Region.Name)
-            && (TenantPlacements.On(before, cluster).Any() || SharedCopyRules.WhyNeeded(before, cluster) is not null);
+            && (TenantPlacements.On(before, cluster).Any() || SharedCopyRules.WhyNeeded(before, cluster) is not null
+                || before.MovedTenants.Values.Any(known => known.Move?.To == name));
         if (isLost)
         {
             var answer = await TryAskAsync(cluster!.Region, new MeasureCall.ReadClusters(name), cancel).ConfigureAwait(false);

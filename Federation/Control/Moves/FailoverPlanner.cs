@@ -81,14 +81,15 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
             ? new ClientSurvey(ledger, peerOf) { WithRecent = true }.ListAsync(audience, region, to, cancel) : null;
         var known = await GroupsAsync(audience, acceptsRecent, cancel).ConfigureAwait(false);
         var clients = report is { SilentSinceMs: null } ? report.Clients.Where(c => IsLost(c.Tenant)) : null;
+        var isSilent = clients is null;
         var (unmirrored, unlistedTopics) = inventory is null ? ([], []) : await inventory.ConfigureAwait(false);
         var atRisk = unmirrored.ExceptBy(homes.Select(static one => (one.Tenant.Name, one.Name)), static one => (one.Tenant, one.Name))
             .Select(one => new PlannedFailover(one.Tenant, one.Name, To: null, one.Records ?? -1, LagMs: -1, [])
             {
-                MayLackMore = clients is null,
+                MayLackMore = isSilent,
             }).ToList();
         var counts = unmirrored.ToLookup(static one => (one.Tenant, one.Name), static one => one.Records);
-        string[] unknown = clients is null
+        string[] unknown = isSilent
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
         unknown = [.. unknown, .. unlistedTopics, .. await differences.ConfigureAwait(false)];
@@ -119,8 +120,7 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
                 .. topics.Select(one => Describe(one.Topic, one.To, one.Replicas, mirrors.Gateways.Of(one.Topic).Ends) with
                     {
                         Refusal = one.Refusal,
-                        MayLackMore = (one.To is null && clients is null)
-                            || one.Replicas.Any(replica => report is not { SilentSinceMs: null } || !HearsHome(replica)),
+                        MayLackMore = (one.To is null && isSilent) || one.Replicas.Any(replica => isSilent || !HearsHome(replica)),
                     })
                     .Select(one => one with { Records = counts[(one.Tenant, one.Topic)].FirstOrDefault() ?? one.Records }),
                 .. atRisk,

@@ -124,12 +124,17 @@ public static class TopicChecks
         if (report.Rollback is { } rollback)
         {
             var finding = LossOpen(topic.ClusterName, region, rollback, close);
-            finding = topic.Mirrors.IsEmpty ? finding : finding with
+            if (topic.Mirrors.IsEmpty)
+            {
+                return finding;
+            }
+
+            finding = finding with
             {
                 Remedy = "Records that a mirror had are not lost. `fed moves` shows from which offsets on others may be. "
                     + $"Have their producers send only those again, and then close the report with {close}.",
             };
-            return topic.Home != region || topic.Mirrors.IsEmpty || !topic.HasDoubtfulStart() ? finding : finding with
+            return topic.Home != region || !topic.HasDoubtfulStart() ? finding : finding with
             {
                 Remedy = $"If an old retention has deleted records in {region}, first move the home with "
                     + $"`fed topic move {Arguments(topic)} --to {topic.Mirrors[0]}`: the mirrors keep them until the report is closed. "

@@ -128,12 +128,14 @@ public sealed class DifferTests(ITestOutputHelper output)
     /// <summary>
     /// Copies the differ's scenarios, and returns their folder. One of them deletes a group about 10 s after its member has joined, and
     /// expects a refusal. In the copy, that member's session lasts for the whole run, so that it cannot end between two requests.
+    /// So do the sessions of members that never finish joining, because their groups are listed later.
     /// Another one begins producers at sequences above 0. Kafka 4.3 accepts such a batch at once (KAFKA-19880), and we do when it is
     /// repeated. In the copy, it is repeated, so that the later steps still compare the same state.
     /// </summary>
     private static string CopyScenarios(string folder)
     {
         static string Member(int ms) => $"\"st${{v}}-${{u}}\", groupInstanceId: i1, sessionTimeoutMs: {ms}, rebalanceTimeoutMs: {ms},";
+        static string Pending(int ms) => $"\"req${{v}}-${{u}}\", sessionTimeoutMs: {ms},";
 
         static string Repeating(string text, string why, int sequence, int records, int partition, string producer) => text.Replace(
             $"  - for:\n      - {{why: {why}, seq: {sequence}, n: {records}, ep: 0}}\n",
@@ -158,6 +160,7 @@ public sealed class DifferTests(ITestOutputHelper output)
         foreach (var file in Directory.EnumerateFiles(RealParts.SharedFile("peers/differ/scenarios")))
         {
             var text = File.ReadAllText(file).Replace(Member(10_000), Member(1_800_000), StringComparison.Ordinal);
+            text = text.Replace(Pending(10_000), Pending(1_800_000), StringComparison.Ordinal);
             text = Repeating(text, "unknown producer starts at 10", sequence: 10, records: 1, partition: 1, "${pid2}");
             text = Repeating(text, "start below the wrap", sequence: int.MaxValue - 2, records: 2, partition: 2, "${pid3}");
             File.WriteAllText(Path.Combine(copy, Path.GetFileName(file)), text);

@@ -17,7 +17,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
     private const int Partitions = 2;
     private static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(TestSettings.Number("STEP_SECONDS", 600));
     private static readonly string[] Existing = ["plain", "compacted", "ledger"];
-    private readonly KafkaBroker _eu = new();
+    private readonly KafkaBroker _eu = new() { Restarts = true };
     private readonly KafkaBroker _us = new();
     private readonly TestFederation _regions;
     private WriterProcess? _javaWriter;
@@ -77,7 +77,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         new ConsumerConfig(CheckedLoad.Client(bootstrap)) { GroupId = group, EnableAutoCommit = false, EnablePartitionEof = true })
         .SetLogHandler(static (_, _) => { }).Build();
 
-    private static IAdminClient Admin(KafkaBroker cluster) => new AdminClientBuilder(CheckedLoad.Client(cluster.Bootstrap)).SetLogHandler(static (_, _) => { }).Build();
+    private static IAdminClient Admin(KafkaBroker cluster) => CheckedLoad.Admin(cluster.Bootstrap);
 
     private static Task WriteAsync(IProducer<string, string> producer, string topic, int partition, int count, string prefix, int keys = int.MaxValue) => Task.WhenAll(
         Enumerable.Range(0, count).Select(i => producer.ProduceAsync(new TopicPartition(topic, partition), new() { Key = $"{i % keys}", Value = $"{prefix} {i}", Headers = [new Header("n", [(byte)i])] })));
@@ -435,7 +435,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         Assert.False(behind.IsCompleted);
 
         // The new home has the setting too, and no mirror. Only a home accepts the change.
-        using var admin = new AdminClientBuilder(CheckedLoad.Client(_regions.Gateway("us"))).SetLogHandler(static (_, _) => { }).Build();
+        using var admin = CheckedLoad.Admin(_regions.Gateway("us"));
         var resource = new ConfigResource { Type = ResourceType.Topic, Name = Topic };
         await Wait.UntilAsync(
             async () => (await FedAsync("moves")).Output.Contains($"{Topic}\teu\tus\tdone", StringComparison.Ordinal), () => _lastCommand);

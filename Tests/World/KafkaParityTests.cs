@@ -44,7 +44,7 @@ public sealed class KafkaParityTests
     [Fact(Explicit = true)]
     public async Task Apache_Kafka_gives_the_same_results()
     {
-        await using var kafka = new KafkaBroker();
+        await using var kafka = new KafkaBroker { Restarts = true };
         await kafka.StartAsync();
         Assert.Equal(0, await CountEmptyBatchesAsync(kafka.Bootstrap, kafka.KillAsync, kafka.StartAsync));
         var java = RunJavaAsync(kafka.Bootstrap, replicas: 1);

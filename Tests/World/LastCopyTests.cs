@@ -89,7 +89,10 @@ public sealed class LastCopyTests
     [Fact(Explicit = true)]
     public async Task An_old_retention_of_Apache_Kafka_deletes_nothing_in_other_regions()
     {
-        await using var kafka = new KafkaBroker { MoreSettings = ["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=200"] };
+        await using var kafka = new KafkaBroker
+        {
+            Restarts = true, MoreSettings = ["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=200"],
+        };
         await kafka.StartAsync();
         var us = new RegionPlan("us", $"gateway {RegionPlan.Services}") { Cluster = kafka.Bootstrap };
         await using var federation = new TestFederation(RegionPlan.Single("eu"), us) { HasTls = false };

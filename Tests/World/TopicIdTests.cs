@@ -17,7 +17,7 @@ public sealed class TopicIdTests
         await using var federation = new TestFederation(RegionPlan.Single("eu"), RegionPlan.Single("us")) { HasTls = false };
         await Task.WhenAll(kafka.StartAsync(), federation.StartAsync());
         Task FedAsync(string line) => federation.FedAsync("eu", line.Split(' '));
-        using var admin = new AdminClientBuilder(CheckedLoad.Client(federation.Gateway("eu"))).SetLogHandler(static (_, _) => { }).Build();
+        using var admin = CheckedLoad.Admin(federation.Gateway("eu"));
         await admin.CreateTopicsAsync([new() { Name = "local", NumPartitions = 1 }, new() { Name = "adopted", NumPartitions = 1 }]);
         await FedAsync("topic create mirrored --home eu --mirror us --partitions 1");
         var ids = new Dictionary<string, Guid>();

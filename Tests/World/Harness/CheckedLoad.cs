@@ -187,6 +187,11 @@ internal sealed class CheckedLoad : IAsyncDisposable
         RetryBackoffMs = 20,
     };
 
+    /// <summary>An admin client repeats no request, so it waits longer than <see cref="Client"/>.</summary>
+    internal static IAdminClient Admin(string bootstrap) =>
+        new AdminClientBuilder(new AdminClientConfig(Client(bootstrap)) { SocketTimeoutMs = 300_000 })
+            .SetLogHandler(static (_, _) => { }).Build();
+
     private void Produce(int producerId, int lingerMs)
     {
         var config = new ProducerConfig(Client(_bootstrap))

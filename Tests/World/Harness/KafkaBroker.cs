@@ -4,8 +4,7 @@ namespace Tests.World.Harness;
 internal sealed class KafkaBroker : IAsyncDisposable
 {
     // The cleaner clears its whole buffer for each log that it compacts. With the default of 128 MB, that takes most of a processor.
-    private static readonly string[] Settings =
-        ["log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=4194304", "broker.session.timeout.ms=4000"];
+    private static readonly string[] Settings = ["log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=4194304"];
 
     private readonly string _script = RealParts.SharedFile("peers/kafka/bin/cluster");
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-kafka-").FullName;
@@ -18,6 +17,12 @@ internal sealed class KafkaBroker : IAsyncDisposable
 
     /// <summary>Adds a listener for tokens of a <see cref="TokenIssuer"/> with the scope kafka. Sessions end with them.</summary>
     public bool TakesTokens { get; init; }
+
+    /// <summary>
+    /// A broker that starts again waits for the end of its earlier session, so that is short. Others have a long one: on a busy machine,
+    /// the controller would fence the only broker.
+    /// </summary>
+    public bool Restarts { get; init; }
 
     /// <summary>Further settings, as NAME=VALUE.</summary>
     public string[] MoreSettings { get; init; } = [];
@@ -39,7 +44,8 @@ internal sealed class KafkaBroker : IAsyncDisposable
     /// <summary>Starts the broker, with its data if it has run before.</summary>
     public async Task StartAsync()
     {
-        var options = KafkaScript.Set([.. Settings, .. TokenSettings, .. MoreSettings]);
+        string[] session = [$"broker.session.timeout.ms={(Restarts ? 9_000 : 300_000)}", "broker.heartbeat.interval.ms=1000"];
+        var options = KafkaScript.Set([.. Settings, .. session, .. TokenSettings, .. MoreSettings]);
         await (_isFormatted ? KafkaScript.StartAsync(_folder, 1) : KafkaScript.UpAsync(_folder, _port, 1, options));
         _isFormatted = true;
     }

@@ -16,9 +16,9 @@ public sealed class KafkaPeers : IAsyncLifetime
 
     // The cluster tool uses a broker's first port for clients, and the next one for the controller.
     private const int PortsPerBroker = 10;
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(5);
     private readonly string _folder = Directory.CreateTempSubdirectory("kafka-peers-").FullName;
     private readonly Dictionary<DnsEndPoint, FrameClient> _clients = [];
+    private DnsEndPoint? _hanging;
     private string? _tool;
     private int _port;
 
@@ -49,9 +49,17 @@ public sealed class KafkaPeers : IAsyncLifetime
     public Task RestartAsync(int broker) => KafkaScript.StartAsync(_folder, broker);
 
     /// <summary>Stops the process with SIGSTOP: it keeps its port and its connections, but answers nothing.</summary>
-    public Task HangAsync(int broker) => RunAsync("kill", "-STOP", PidOf(broker));
+    public Task HangAsync(int broker)
+    {
+        _hanging = EndPoints[broker - 1];
+        return RunAsync("kill", "-STOP", PidOf(broker));
+    }
 
-    public Task WakeAsync(int broker) => RunAsync("kill", "-CONT", PidOf(broker));
+    public Task WakeAsync(int broker)
+    {
+        _hanging = null;
+        return RunAsync("kill", "-CONT", PidOf(broker));
+    }
 
     /// <summary>Sets the read quota of a client id, as consumer_byte_rate=N. Null removes the quota.</summary>
     public Task SetQuotaAsync(string clientId, string? rate) => RunAsync(
@@ -80,7 +88,7 @@ public sealed class KafkaPeers : IAsyncLifetime
                     }
                 }
             }
-            catch (Exception e) when (e is IOException or SocketException || (e is OperationCanceledException && !limit.IsCancellationRequested))
+            catch (Exception e) when (e is IOException or SocketException)
             {
                 // The broker hangs or has stopped. Another one will lead soon.
             }
@@ -94,16 +102,20 @@ public sealed class KafkaPeers : IAsyncLifetime
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : IWireMessage<TResponse>, new()
     {
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(limit);
-        late.CancelAfter(AnswerLimit);
+        // A time limit could not tell it from a slow broker, which would then get a record twice.
+        if (broker.Equals(_hanging))
+        {
+            throw new IOException($"{broker} hangs");
+        }
+
         if (!_clients.TryGetValue(broker, out var client) || !client.IsOpen)
         {
-            _clients[broker] = client = await FrameClient.ConnectAsync(broker.Host, broker.Port, "test", late.Token);
+            _clients[broker] = client = await FrameClient.ConnectAsync(broker.Host, broker.Port, "test", limit);
         }
 
         try
         {
-            return (await client.CallAsync<TRequest, TResponse>(request, TRequest.Versions.Max, late.Token)).Message;
+            return (await client.CallAsync<TRequest, TResponse>(request, TRequest.Versions.Max, limit)).Message;
         }
         catch
         {

@@ -5,6 +5,7 @@ using Federation.Control.Measurements;
 using Federation.Control.Regions;
 using Federation.Core.Health;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Tenancy.Policies;
 using Kernel.Ids;
 
 namespace Federation.Control.Topics.Inventory;
@@ -144,7 +145,10 @@ internal sealed class TopicInventory(IControlLedger ledger, ControlOptions optio
         }
 
         var federated = ledger.Image.Topics.Values.Where(topic => topic.Home == region && topic.Mirrors.IsEmpty);
-        var topics = listed.Select(one => new UnmirroredTopic(one.Tenant, one.Name, null, nowMs))
+
+        // An onboarding deletes its topic at once, but the list may be the cluster's last one.
+        var topics = listed.Where(static one => one.Name != MirrorPolicy.CheckTopic)
+            .Select(one => new UnmirroredTopic(one.Tenant, one.Name, null, nowMs))
             .Union(federated.Select(one => new UnmirroredTopic(one.Tenant.Name, one.Name, null, nowMs)))
             .Where(one => LivesOn(one, region, cluster)).OrderBy(NameOf, StringComparer.Ordinal).ToList();
         var counts = topics.Count == 0 ? [] : await CountAsync(peer, topics.ConvertAll(NameOf), timeout, cancel).ConfigureAwait(false);

@@ -28,6 +28,9 @@ public sealed record FormerMirror(RegionId Region, long Since, FormerMirrorState
     /// <summary>It was removed as a step of its region's removal, which is neither finished nor undone.</summary>
     public bool IsWithRegion { get; init; }
 
+    /// <summary>Its records have been compared with the home's, and the ledger has accepted its deletion at least once.</summary>
+    public bool WasCompared { get; init; }
+
     /// <summary>While it is abandoned: what the region has to remove if it returns; null for nothing.</summary>
     public ReplicaCut? Cut { get; init; }
 

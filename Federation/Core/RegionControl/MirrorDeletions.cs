@@ -209,9 +209,13 @@ public sealed class MirrorDeletions
             yield return new Fail($"{topic.Home} {(home.Failure is null ? "does not have the topic as its home" : "does not answer")}, so this may be the only copy");
         }
 
-        var compare = new Compare(topic, new(_machine.Region, topic.FencingEpoch, [.. ends]), ends);
+        // An old disk can bring a deleted replica back without its objects. Its records were compared before, so its ends are enough.
+        var compare = new Compare(topic, new(_machine.Region, topic.FencingEpoch, [.. ends]), ends)
+        {
+            MayFail = topic.FormerMirrorIn(_machine.Region)!.WasCompared && TieredTopics.IsOn(topic.Configs) && home.Result is [_],
+        };
         yield return compare;
-        if (compare.Result.Beyond(ends) is [var lacked, ..])
+        if ((compare.Failure is null ? compare.Result : compare.Cut with { Offsets = [.. home.Result![0].Ends] }).Beyond(ends) is [var lacked, ..])
         {
             // The home copies the records back, or they become a fork.
             yield return All.One(DivergedMirrors.NoteIfDiverged(topic, _machine.Region, ends));

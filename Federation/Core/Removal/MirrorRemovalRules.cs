@@ -99,7 +99,11 @@ internal static class MirrorRemovalRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.FormerMirrorChanged changed) =>
         image.Topics.TryGetValue(QualifiedName.Of(changed.Tenant, changed.Name), out var topic) && topic.FormerMirrorIn(new(changed.Region)) is { } former
-            ? image.WithTopic(With(topic, former with { Since = former.HasReplica() ? former.Since : image.Version, State = changed.State }))
+            ? image.WithTopic(With(topic, former with
+            {
+                Since = former.HasReplica() ? former.Since : image.Version, State = changed.State,
+                WasCompared = former.WasCompared || changed.State == FormerMirrorState.Deleting,
+            }))
             : image;
 
     /// <summary>The topic with a former mirror, which replaces the earlier one in that region.</summary>

@@ -47,6 +47,24 @@ public sealed class RemovedMirrorTests
     }
 
     [Theory]
+    [InlineData(50, true)]
+    [InlineData(49, false)]
+    public void A_tiered_one_that_returns_without_its_objects_is_compared_by_its_ends(long homeEnd, bool isDeleted)
+    {
+        var ledger = new OrdersLedger(new() { [TieredTopics.Setting] = "true" });
+        ledger.Do(new FederationCommand.RemoveMirror("demo", "orders", "us"));
+        foreach (var state in new[] { FormerMirrorState.Deleting, FormerMirrorState.Deleted, FormerMirrorState.Kept })
+        {
+            ledger.Do(ledger.Orders.FormerMirrorIn(Us)!.Report(ledger.Orders, state));
+        }
+
+        (_ledger.Image, _homeEnd) = (ledger.Image, homeEnd);
+        _ = new MirrorDeletions(_driver.Machine);
+        _driver.Run(_ledger, seconds: 60, call => call is RegionCall.Compare ? new RegionFailure("an object is missing") : Answer(call));
+        Assert.Equal(isDeleted, IsDeleted);
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void That_of_a_tiered_topic_stays_for_repairs_until_the_home_has_found_its_objects(bool answers)

@@ -49,8 +49,17 @@ internal sealed class DiskReports(MetadataStore metadata, PartitionTable partiti
     public async Task RunAsync(Clock clock, CancellationToken cancel)
     {
         using var timer = new PeriodicTimer(BrokerStamp.Interval, clock.Provider);
-        while (await timer.WaitForNextTickAsync(cancel).ConfigureAwait(false))
+        for (var wasIdle = true; ;)
         {
+            // An idle broker stamps its next records at once. Until then, a copy of its disk has the last stamp, however old it is.
+            var tick = timer.WaitForNextTickAsync(cancel).AsTask();
+            if (wasIdle && await Task.WhenAny(tick, partitions.Metrics.WhenMoreBatchesThan(_stampedBatches)).ConfigureAwait(false) != tick)
+            {
+                await ReportAsync(cancel).ConfigureAwait(false);
+            }
+
+            await tick.ConfigureAwait(false);
+            wasIdle = partitions.Metrics.BatchesAppended == _stampedBatches;
             await ReportAsync(cancel).ConfigureAwait(false);
         }
     }

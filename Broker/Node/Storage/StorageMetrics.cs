@@ -9,6 +9,7 @@ public sealed class StorageMetrics
     private long _batchesAppended;
     private long _syncs;
     private long _syncFailures;
+    private TaskCompletionSource? _nextAppend;
 
     /// <summary>Bytes of batches written to logs.</summary>
     public long BytesAppended => Interlocked.Read(ref _bytesAppended);
@@ -35,6 +36,18 @@ public sealed class StorageMetrics
         Interlocked.Add(ref _bytesAppended, bytes);
         Interlocked.Add(ref _recordsAppended, records);
         Interlocked.Add(ref _batchesAppended, batches);
+        if (Volatile.Read(ref _nextAppend) is not null)
+        {
+            Interlocked.Exchange(ref _nextAppend, null)?.SetResult();
+        }
+    }
+
+    /// <summary>Ends when <see cref="BatchesAppended"/> is above a number. Only the last call's task does.</summary>
+    internal Task WhenMoreBatchesThan(long batches)
+    {
+        var next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Interlocked.Exchange(ref _nextAppend, next);
+        return BatchesAppended > batches ? Task.CompletedTask : next.Task;
     }
 
     internal void CountSync() => Interlocked.Increment(ref _syncs);

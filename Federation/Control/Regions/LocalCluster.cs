@@ -26,6 +26,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         var appender = new RecordAppender(ledger, link.Stored, admin.Clock) { Place = (member.Region, member.Name), Link = link };
         GroupSteps = new(Groups.Open, versions, appender, admin.Clock);
         Replicas = new(member.Region, ledger.For(member), admin.Homes, admin.Clock);
+        SettingsNotes = new(member.Region, member.View, admin);
     }
 
     public string Name => _member.Name;
@@ -42,6 +43,8 @@ internal sealed class LocalCluster : IAsyncDisposable
     public GroupSteps GroupSteps { get; }
 
     public ClusterReplicas Replicas { get; }
+
+    public SettingsNotes SettingsNotes { get; }
 
     public RegionId Region => _member.Region;
 

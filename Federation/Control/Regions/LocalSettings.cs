@@ -10,6 +10,8 @@ namespace Federation.Control.Regions;
 /// <summary>The settings of a region's topics: those on its clusters, and those in the ledger (<see cref="KafkaRpo"/>).</summary>
 internal sealed class LocalSettings(RegionId region, IControlLedger ledger, LocalClusters clusters)
 {
+    private static readonly TimeSpan LedgerLimit = TimeSpan.FromSeconds(3);
+
     /// <summary>See <see cref="IRegionPeer.ReadSettingsAsync"/>.</summary>
     public async Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadAsync(
         IReadOnlyList<string> names, CancellationToken cancel) => (await clusters.ReadSettingsAsync(names, cancel).ConfigureAwait(false))
@@ -34,7 +36,24 @@ internal sealed class LocalSettings(RegionId region, IControlLedger ledger, Loca
             return SettingsAnswer.Refused(ErrorCode.InvalidConfig, conflict);
         }
 
+        if (answer.Error == ErrorCode.None && !validateOnly && topic is { HomeId: not null, Mirrors.IsEmpty: false })
+        {
+            await NoteVersionAsync(topic, cancel).ConfigureAwait(false);
+        }
+
         return answer with { Configs = Complete(name, answer.Configs) };
+    }
+
+    /// <summary>A restore takes the ledger's settings only if their version is newer than the disk's, and only the home knows it.</summary>
+    private async Task NoteVersionAsync(FederatedTopic topic, CancellationToken cancel)
+    {
+        var cluster = clusters.OfName(topic.ClusterName);
+        foreach (var (_, note) in await cluster.SettingsNotes.ReadAsync([topic], areNews: true, cancel).ConfigureAwait(false))
+        {
+            // The operator's command asks the ledger too, and says if it does not answer.
+            Task noted = ledger.ExecuteAsync(note, cancel).AsTask().WaitAsync(LedgerLimit, cluster.Admin.Clock.Provider, cancel);
+            await noted.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private ImmutableSortedDictionary<string, string> Complete(string name, IReadOnlyDictionary<string, string> reported) =>

@@ -122,25 +122,28 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
             return refusal;
         }
 
-        await NoteAsync(topic, answer.Configs, cancel).ConfigureAwait(false);
+        var unrecorded = await NoteAsync(topic, answer.Configs, cancel).ConfigureAwait(false);
         var reasons = await Task.WhenAll(topic.Mirrors.Select(region => AwaitMirrorAsync(topic, region, changes, answer.Configs, cancel))).ConfigureAwait(false);
         var guarding = topic.Mirrors.Add(topic.Home).Where(_ => topic.IsOnKafka(topic.Home) && changes.Values.Keys.Any(RpoRules.IsSetting));
         var gateways = await Task.WhenAll(guarding.Select(region => AwaitGatewaysAsync(region, cancel))).ConfigureAwait(false);
-        var missing = string.Join("; ", reasons.Concat(gateways).Distinct().OfType<string>());
+        var missing = string.Join("; ", reasons.Concat(gateways).Append(unrecorded).Distinct().OfType<string>());
         return await control.TopicAsync(topic.Tenant.Name, topic.Name, cancel).ConfigureAwait(false) is { } described
             ? new(FederationError.None, null, described with { Configs = answer.Configs.ToDictionary(), Reason = missing.Length > 0 ? missing : described.Reason }, missing.Length == 0)
             : new(FederationError.NotFound, $"topic {topic.Name} was deleted in the meantime", null, true);
     }
 
-    private async Task NoteAsync(FederatedTopic topic, IReadOnlyDictionary<string, string> configs, CancellationToken cancel)
+    /// <summary>Returns null if the ledger has answered, and otherwise what that means for the change.</summary>
+    private async Task<string?> NoteAsync(FederatedTopic topic, IReadOnlyDictionary<string, string> configs, CancellationToken cancel)
     {
         try
         {
             await ledger.ExecuteAsync(new FederationCommand.NoteSettings(topic.Tenant.Name, topic.Name, topic.Home.Name, configs.ToDictionary()), cancel).ConfigureAwait(false);
+            return null;
         }
         catch (IOException)
         {
-            // Settings do not need the ledger: the links read them periodically, and HomeSettings updates the ledger when it is writable again.
+            // The change applies all the same, and HomeSettings updates the ledger when it is writable again.
+            return $"the control ledger has not confirmed the settings yet, so {topic.Home} would lose them with its disks";
         }
     }
 

@@ -97,7 +97,8 @@ internal sealed class Faults(World world, Round round, Fed fed)
                 await Task.Delay((int)tooYoungMs);
             }
 
-            world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(Name))}");
+            var missed = planned.At is null || isAtStep ? "" : $" (its step {planned.At} has not come)";
+            world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(Name))}{missed}");
             world.Story.Count($"fault {fault}");
             if (planned.At is { } step)
             {

@@ -61,9 +61,9 @@ internal sealed record Scenario(
             return "the clusters are eu, us, perhaps ap, and perhaps one such as us-b; the home is one of their regions";
         }
 
-        if (DistanceMs < 0 || Clusters.Any(static one => (one.Brokers, one.Replicas) is not ((1, 1) or (3, 2) or (3, 3))))
+        if (Clusters.FirstOrDefault(static one => (one.Brokers, one.Replicas) is not ((1, 1) or (3, 2) or (3, 3))) is { } cluster)
         {
-            return "the distance is not negative; a cluster has one broker, or three brokers with two or three replicas";
+            return $"cluster {cluster.Name} needs one broker and one replica, or three brokers and two or three replicas";
         }
 
         if (Features.Any(static feature => feature.IsOfMachines() || !Enum.IsDefined(feature)))
@@ -78,17 +78,18 @@ internal sealed record Scenario(
         }
 
         var starts = Rounds.SelectMany(static round => round.Faults.Concat<PlannedAction>(round.Commands)).ToList();
-        if (MaxWaitMs < 0 || starts.Exists(static one => one.AfterMs < 0 || one is PlannedFault { ForMs: < 0 }))
+        if (DistanceMs < 0 || MaxWaitMs < 0 || starts.Exists(static one => one.AfterMs < 0 || one is PlannedFault { ForMs: < 0 }))
         {
             return "times are not negative";
         }
 
-        if (starts.Select(static one => one.At).OfType<string>().Except(ProtocolSteps.Names).Any())
+        if (starts.Select(static one => one.At).OfType<string>().Except(ProtocolSteps.Names).FirstOrDefault() is { } step)
         {
-            return $"the steps are {string.Join(", ", ProtocolSteps.Names)}";
+            return $"there is no step {step}; the steps are {string.Join(", ", ProtocolSteps.Names)}";
         }
 
-        return Bugs.Except(BugHooks.Names).Any() ? $"the bugs are {string.Join(", ", BugHooks.Names)}" : null;
+        return Bugs.Except(BugHooks.Names).FirstOrDefault() is { } bug
+            ? $"there is no bug {bug}; the bugs are {string.Join(", ", BugHooks.Names)}" : null;
     }
 
     public override string ToString() => JsonSerializer.Serialize(this, Json);

@@ -66,6 +66,9 @@ internal sealed class RegionFile
         return (file.Mistakes.Any(static mistake => mistake.PreventsStart) ? null : options, file.Mistakes);
     }
 
+    /// <summary>Whether the process keeps the feature level of its data.</summary>
+    public static bool ReadHold(ConfigNode root) => root.Choice("feature-level", false, ("auto", false), ("hold", true));
+
     private FederationOptions Read()
     {
         var security = _tls is null ? ListenerSecurity.Open : ListenerSecurity.Mtls;
@@ -175,7 +178,7 @@ internal sealed class RegionFile
             OwnControlNode = controlNodes.Find(node => node.Key == controlName).Value,
             ControlQuorum = controlNodes.Count < MinQuorum ? [] : controlNodes,
             Witness = witness,
-            HoldsFeatureLevel = _root.Choice("feature-level", false, ("auto", false), ("hold", true)),
+            HoldsFeatureLevel = ReadHold(_root),
             MaxRoundTrip = ReadRoundTrip(),
             Size = size,
             Tls = _tls,

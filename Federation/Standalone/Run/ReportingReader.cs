@@ -20,11 +20,11 @@ internal static class ReportingReader
         Regions = [WithEvents(options.Regions[0], ReadEvents(root.Section("events"))), .. options.Regions.Skip(1)],
     };
 
-    /// <summary>The same for `fed up`, which has no file. The options are null after a mistake.</summary>
+    /// <summary>The same and the feature level for `fed up`, which has no file. The options are null after a mistake.</summary>
     public static (FederationOptions? Options, IReadOnlyList<ConfigMistake> Mistakes) Read(IDictionary environment, FederationOptions options)
     {
         var variables = ConfigFile.OfVariables(environment);
-        options = Read(variables.Root!, options);
+        options = Read(variables.Root!, options) with { HoldsFeatureLevel = RegionFile.ReadHold(variables.Root!) };
         return (variables.Mistakes.Count == 0 ? options : null, variables.Mistakes);
     }
 

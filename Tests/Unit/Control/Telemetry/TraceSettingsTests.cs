@@ -27,6 +27,7 @@ public sealed class TraceSettingsTests
     [InlineData("FED_TRACES_OTLP", "http://user:secret@collector")]
     [InlineData("FED_TRACES_PROTOCOL", "udp")]
     [InlineData("FED_LOG_FORMAT", "xml")]
+    [InlineData("FED_FEATURE_LEVEL", "held")]
     [InlineData("FED_EVENTS_RABBITMQ", "http://user:secret@rabbitmq")]
     public void A_wrong_value_prevents_the_start(string variable, string value)
     {

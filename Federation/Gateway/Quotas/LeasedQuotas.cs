@@ -146,7 +146,8 @@ public sealed class LeasedQuotas : IQuotaGate, IAsyncDisposable
             {
                 _isSilent = true;
                 _options.Logger.LogWarning(
-                    "gateway {Gateway} uses its shares of the quotas, the quota service does not answer: {Problem}", _options.Gateway, (e as RpcException)?.Status.Detail ?? e.Message);
+                    "gateway {Gateway} uses its shares of the quotas, the quota service does not answer: {Problem}", _options.Gateway,
+                    e is RpcException { Status: var status } ? $"{status.StatusCode} {status.Detail}".TrimEnd() : e.Message);
             }
 
             return new LeaseResponse();

@@ -88,7 +88,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         _isrCounts = new IsrCounts(options.NodeId);
         Groups = new GroupCoordinator(Partitions, metadata, Wheel, options.Clock, GroupSettings.Of(metadata.Settings), options.Logger)
         {
-            AwaitsOffsets = options.AwaitsOffsets,
+            AwaitsOffsets = options.AwaitsOffsets, ReturnedMs = options.ReturnedMs,
         };
         Shares = new ShareBroker(options, Partitions, metadata, Groups, Wheel);
         Markers = new MarkerWriter(Partitions, Groups.WriteMarkerAsync);

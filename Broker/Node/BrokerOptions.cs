@@ -80,6 +80,12 @@ public sealed record BrokerOptions
     /// </summary>
     public Func<Guid, bool>? IsUncompared { get; init; }
 
+    /// <summary>
+    /// Returns when the cluster has last returned with old disks, in milliseconds since the Unix epoch; 0 for never. Members of groups from
+    /// before that may have read lost records, so they have to join again. Groups wait while it returns null.
+    /// </summary>
+    public Func<long?> ReturnedMs { get; init; } = static () => 0;
+
     /// <inheritdoc cref="Core.Groups.GroupCluster.AwaitsOffsets"/>
     public Func<string, bool> AwaitsOffsets { get; init; } = static _ => false;
 

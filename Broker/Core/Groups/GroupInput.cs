@@ -172,6 +172,9 @@ public abstract record GroupInput
         public bool RemovesMembers { get; init; }
     }
 
+    /// <summary>The cluster has returned with old disks. Consumers have to join again, and give up their positions. Not answered.</summary>
+    internal sealed record RolledBack : GroupInput;
+
     /// <summary>Everything up to this <see cref="GroupEffect.Append.Sequence"/> is committed. Not answered.</summary>
     public sealed record Committed(long Sequence) : GroupInput;
 

@@ -134,6 +134,9 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
                 RemoveMembers(group => group.Type != GroupType.Share && group.IsSubscribedTo(i.Topic.Name));
                 _offsets.TryHandle(i);
                 break;
+            case GroupInput.RolledBack:
+                RemoveMembers(static group => group.Type != GroupType.Share);
+                break;
             case GroupInput.Tick:
                 break;
             default:

@@ -77,6 +77,9 @@ internal abstract partial class CoordinatorShard<TInput, TRecord, TReply> : Coor
     /// <summary>The size of the log when it was loaded.</summary>
     protected long LoadedBytes { get; private set; }
 
+    /// <summary>The log is not loaded while this is false. A pool thread asks.</summary>
+    protected virtual bool MayLoad => true;
+
     /// <summary>When the machine wants its next <see cref="Tick"/>.</summary>
     protected abstract Instant? Deadline { get; }
 
@@ -165,7 +168,7 @@ internal abstract partial class CoordinatorShard<TInput, TRecord, TReply> : Coor
 
     private void Load()
     {
-        if (!HasStopped && !Log.IsCommitted)
+        if (!HasStopped && !(Log.IsCommitted && MayLoad))
         {
             if (Log.HasEnded)
             {

@@ -34,7 +34,7 @@ public sealed class GroupCoordinator : IDisposable
         _runtime = new(
             TopicNames.ConsumerOffsets,
             () => OffsetsTopic.Wanted(metadata, settings),
-            context => new GroupShard(context, settings, partitions.ExpiryClock, TopicExists, () => Cluster),
+            context => new GroupShard(context, settings, partitions.ExpiryClock, TopicExists, () => Cluster) { ReturnedMs = ReturnedMs },
             partitions,
             metadata,
             wheel,
@@ -57,6 +57,9 @@ public sealed class GroupCoordinator : IDisposable
 
     /// <inheritdoc cref="GroupCluster.AwaitsOffsets"/>
     internal Func<string, bool> AwaitsOffsets { get; init; } = static _ => false;
+
+    /// <inheritdoc cref="BrokerOptions.ReturnedMs"/>
+    internal Func<long?> ReturnedMs { get; init; } = static () => 0;
 
     /// <summary>Starts to load the groups, and does not wait until they are loaded. Call this once the partitions and the metadata are loaded.</summary>
     public void Start()

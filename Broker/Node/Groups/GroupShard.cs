@@ -22,13 +22,23 @@ internal sealed partial class GroupShard(
     private GroupLedger? _ledger = new(settings);
     private GroupMachine? _machine;
     private GroupCluster _cluster = GroupCluster.Empty;
+    private long _lastRecordMs;
+
+    /// <inheritdoc cref="BrokerOptions.ReturnedMs"/>
+    public Func<long?> ReturnedMs { get; init; } = static () => 0;
+
+    protected override bool MayLoad => ReturnedMs() is not null;
 
     protected override Instant? Deadline => _machine!.Deadline;
 
     /// <summary>Removes offsets of topics that no longer exist. Another thread does this.</summary>
     public void PostReconcile() => PostAction(Reconcile);
 
-    protected override void Replay(GroupRecord record, in RecordBatchHeader batch) => _ledger!.Apply(record);
+    protected override void Replay(GroupRecord record, in RecordBatchHeader batch)
+    {
+        _ledger!.Apply(record);
+        _lastRecordMs = batch.MaxTimestamp;
+    }
 
     protected override void ReplayMarker(long producerId, TransactionMarker marker) => _ledger!.Apply(new GroupRecord.TransactionEnded(producerId, marker.IsCommit));
 
@@ -38,6 +48,11 @@ internal sealed partial class GroupShard(
         if (_machine.GroupCount > 0)
         {
             LogLoaded(Logger, Name, _machine.GroupCount, _machine.Ledger.OffsetCount, LoadedBytes);
+        }
+
+        if (_lastRecordMs < ReturnedMs())
+        {
+            Run(new GroupInput.RolledBack(), now);
         }
 
         Reconcile();

@@ -1,5 +1,6 @@
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Core.Recovery;
 using Federation.Core.RegionControl;
 using Hosting;
 using Kernel.Ids;
@@ -18,23 +19,12 @@ public sealed class StartCheck : IAsyncDisposable
     private readonly ExpectedEnds _ends;
     private readonly ReturningGroups _groups;
     private readonly RegionDriver _driver;
+    private readonly Func<RememberedStamps> _stamps;
 
     /// <param name="cluster">The region's cluster.</param>
     /// <param name="peerOf">Returns another region; null if no process of it is known.</param>
     /// <param name="skipLeaderEpochs">See <see cref="RegionCall.SkipLeaderEpochs"/>. Throws <see cref="IOException"/> if it fails.</param>
-    public StartCheck(
-        RegionId region,
-        IControlLedger ledger,
-        IHomeCluster cluster,
-        Func<RegionId, IRegionPeer?> peerOf,
-        Func<IReadOnlyList<Guid>, CancellationToken, Task> skipLeaderEpochs,
-        Clock clock,
-        ILogger logger)
-        : this(region, ledger, cluster, peerOf, skipLeaderEpochs, clock, logger, hasEmptyDisk: false, whole: ledger)
-    {
-    }
-
-    /// <summary>The same for brokers that may have no logs yet.</summary>
+    /// <param name="hasEmptyDisk">A broker has no logs yet.</param>
     /// <param name="whole">The ledger with the tenants of all clusters.</param>
     public StartCheck(
         RegionId region,
@@ -55,11 +45,15 @@ public sealed class StartCheck : IAsyncDisposable
         {
             Cluster = cluster, Mirrors = new PeerMirrors(peerOf), PeerOf = peerOf, SkipLeaderEpochs = skipLeaderEpochs, Logger = logger,
         };
+        _stamps = () => ledger.Image.StampsOf(ledger.Image.ViewedCluster(region));
         _driver = new(machine, effects, clock);
     }
 
     /// <summary>Whether producers must wait for the topic with this id.</summary>
     public bool HoldsWrites(Guid topicId) => _checks.IsHeld(topicId);
+
+    /// <summary>See <see cref="RememberedStamps.ReturnedMs"/>; null until the cluster's stamp is checked.</summary>
+    public long? ReturnedMs() => _checks.AwaitsStamp ? null : _stamps().ReturnedMs;
 
     /// <inheritdoc cref="ReplicaChecks.IsUncompared"/>
     public bool IsUncompared(Guid topicId) => _checks.IsUncompared(topicId);

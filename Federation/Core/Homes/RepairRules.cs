@@ -97,7 +97,8 @@ public static class RepairRules
         new(topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, topic.IsHandingOver, cause);
 
     /// <summary>A command that ledgers of all versions answer without a change, because no topic has the fencing epoch 0.</summary>
-    internal static FederationCommand NoRepair(FederatedTopic topic) => Restore(topic with { FencingEpoch = 0 }, cause: "");
+    internal static FederationCommand NoRepair { get; } =
+        new FederationCommand.RestoreHome(TenantId.Development.Name, "none", Guid.Empty, 0, false, "");
 
     /// <summary>Advice for a topic whose name another topic has on a cluster. It is safe in any case: the command is refused while a region has the ledger's topic.</summary>
     public static string HowToAdopt(FederatedTopic topic) =>

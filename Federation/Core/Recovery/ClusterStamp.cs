@@ -11,7 +11,7 @@ namespace Federation.Core.Recovery;
 /// </summary>
 /// <param name="Run">New in each process. A cluster with old disks uses its offsets again.</param>
 /// <param name="Offset">The counter.</param>
-/// <param name="AtMs">Milliseconds since the Unix epoch. It only tells operators what is lost.</param>
+/// <param name="AtMs">Milliseconds since the Unix epoch. It does not decide whether a cluster was rolled back.</param>
 public sealed record ClusterStamp(Guid Run, long Offset, long AtMs)
 {
     /// <summary>The topic of the stamps, with one partition.</summary>
@@ -24,6 +24,12 @@ public sealed record ClusterStamp(Guid Run, long Offset, long AtMs)
 public sealed record RememberedStamps(ImmutableArray<ClusterStamp> Stamps, Rollback? Unlisted)
 {
     public static readonly RememberedStamps None = new([], null);
+
+    /// <summary>
+    /// The time of the stamp that has shown the last rollback; 0 for none. The old disks have nothing from after it, and coordinators of
+    /// groups write nothing before it.
+    /// </summary>
+    public long ReturnedMs { get; init; }
 }
 
 /// <summary>A cluster has lost its records from some time on. Both times are in milliseconds since the Unix epoch.</summary>

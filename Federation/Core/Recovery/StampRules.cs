@@ -67,7 +67,10 @@ internal static class StampRules
     public static FederationImage Apply(FederationImage image, FederationRecord.StampNoted noted)
     {
         var (before, region) = (image.StampsOf(noted.Cluster), new RegionId(noted.Region));
-        image = With(image, noted.Cluster, new([noted.Stamp], noted.Rollback ?? before.Unlisted));
+        image = With(image, noted.Cluster, new([noted.Stamp], noted.Rollback ?? before.Unlisted)
+        {
+            ReturnedMs = noted.Rollback is null ? before.ReturnedMs : noted.Stamp.AtMs,
+        });
         if (noted.Rollback is not { } rollback)
         {
             return image;

@@ -40,7 +40,7 @@ public sealed class ReplicaChecks
     private readonly HomeTasks? _tasks;
 
     // Null if the cluster gets no stamps, and after a broker that starts has checked them.
-    private StampCheck? _stamps;
+    private volatile StampCheck? _stamps;
 
     // What was found and is not in the ledger yet. It stays true if the mirror that has shown it stops answering.
     private readonly Dictionary<Guid, (long FencingEpoch, bool IsHandingOver, FederationCommand Command)> _due = [];
@@ -74,6 +74,9 @@ public sealed class ReplicaChecks
 
     /// <summary>The mirrors for which a broker that starts has stopped waiting.</summary>
     internal LateMirrors Late { get; }
+
+    /// <summary>For a broker that starts: whether the ledger may not know yet that the cluster was rolled back. Thread-safe.</summary>
+    internal bool AwaitsStamp => _tasks is null && _stamps is not null;
 
     /// <summary>Whether the topic with this id may still lack records that it has had. Thread-safe.</summary>
     public bool IsHeld(Guid topicId) => _held is { IsEmpty: false } held && held.Contains(topicId);
@@ -115,18 +118,20 @@ public sealed class ReplicaChecks
     private IEnumerable<RegionCall> Release()
     {
         // This process's copy of the ledger may be from an old disk too. A command that changes nothing waits for the later entries.
-        if (TopicsOf(_machine.Image).Find(topic => topic.Home == _machine.Region && IsHeld(topic.HomeId!.Value)) is { } any)
+        if (AwaitsStamp || TopicsOf(_machine.Image).Exists(topic => topic.Home == _machine.Region && IsHeld(topic.HomeId!.Value)))
         {
-            yield return new Execute(RepairRules.NoRepair(any)) { MayFail = true, Limit = LedgerLimit };
+            yield return new Execute(RepairRules.NoRepair) { MayFail = true, Limit = LedgerLimit };
         }
 
         var began = _machine.Now;
-        for (var pause = FirstPause; !_held.IsEmpty || !_uncompared.IsEmpty; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        bool IsDone() => _held.IsEmpty && _uncompared.IsEmpty && !AwaitsStamp;
+        for (var pause = FirstPause; !IsDone(); pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
             var round = new Round(TopicsOf(_machine.Image).FindAll(topic => IsHeld(topic.HomeId!.Value) || IsUncompared(topic.HomeId!.Value)));
             yield return All.One(Check(round)) with { MayFail = true };
             var isUnknown = round.Own is { Failure: null, Result: null } || (_firstAnswer is null && _machine.Now - began >= ClusterLimit);
             var ids = isUnknown ? [] : round.Topics.ConvertAll(static topic => topic.HomeId!.Value);
+            _stamps = isUnknown ? null : _stamps;
             HoldBundles(round);
 
             // A mirror that has not answered may have records in leader epochs that this disk does not know. Its consumers notice a truncation only if the home continues above them.
@@ -146,7 +151,7 @@ public sealed class ReplicaChecks
 
             _uncompared = [.. ids.Where(id => IsUncompared(id) && (!round.Sound.Contains(id) || round.Uncompared.Contains(id)))];
             _held = [.. ids.Where(id => IsHeld(id) && !round.Sound.Contains(id))];
-            yield return new Pause(_held.IsEmpty && _uncompared.IsEmpty ? TimeSpan.Zero : pause);
+            yield return new Pause(IsDone() ? TimeSpan.Zero : pause);
         }
     }
 
@@ -176,7 +181,9 @@ public sealed class ReplicaChecks
             yield break;
         }
 
-        var isWaiting = _machine.Now - (_firstAnswer ??= _machine.Now) < MirrorLimit;
+        // A question about no topic does not reach the cluster.
+        _firstAnswer ??= round.Topics.Count > 0 ? _machine.Now : null;
+        var isWaiting = _machine.Now - (_firstAnswer ?? _machine.Now) < MirrorLimit;
 
         // The stamp comes first, so that all topics of a cluster that was rolled back get one restore.
         if (_stamps?.Verify() is { } stamps)
@@ -238,7 +245,7 @@ public sealed class ReplicaChecks
 
             // If the cluster has already ended a failover, this process's ledger does not say yet which records it must have.
             var isKnown = (own?.FencingEpoch == topic.FencingEpoch || topic.Move is { IsCancelled: true }) && !(topic.IsStartUnknown && own is { Source: null });
-            round.Note(id, isSound: (isAnswered || !isWaiting) && isKnown);
+            round.Note(id, isSound: (isAnswered || !isWaiting) && isKnown && !AwaitsStamp);
             if (isAnswered && isKnown && silent is [])
             {
                 _machine.Compared.Note(topic);

@@ -63,6 +63,7 @@ internal sealed class ClusterPart : IRegionPart
             .Select(options => options with
             {
                 AwaitsOffsets = check.AwaitsOffsets, ImportableEnd = check.ImportableEnd, CleanableEnd = cleanable.Of, Tiering = tiering,
+                ReturnedMs = check.ReturnedMs,
             })
             .Select(options => BrokerNode.StartAsync(options, cancel)).ToList();
         try

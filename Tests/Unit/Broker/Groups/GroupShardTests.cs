@@ -155,6 +155,25 @@ public sealed class GroupShardTests : IDisposable
         Assert.Equal((ErrorCode.None, second.MemberId), (second.Error, second.Leader));
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(long.MaxValue, 0)]
+    public async Task Groups_wait_for_the_check_of_the_disk_and_lose_their_members_from_before_a_rollback(long returnedMs, int members)
+    {
+        var first = OpenNew();
+        var (member, number) = (await Join(first), ++_request);
+        await first.SubmitAsync(new GroupInput.Sync(number, "g", member.MemberId, null, 1, null, null, []), number);
+
+        var asked = 0;
+        var shard = new GroupShard(Context, _settings, new ExpiryClock(Clock.System, NullLogger.Instance), static _ => true)
+        {
+            ReturnedMs = () => Interlocked.Increment(ref asked) < 3 ? null : returnedMs,
+        };
+        shard.Open();
+        await Wait.UntilAsync(() => Task.FromResult(shard.Refusal == ErrorCode.None), "the shard does not load");
+        Assert.Equal(members, (await Describe(shard, "g")).Members.Count);
+    }
+
     [Fact]
     public async Task Offsets_expire_by_the_clock_for_expiry()
     {

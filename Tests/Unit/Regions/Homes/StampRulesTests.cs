@@ -87,6 +87,26 @@ public sealed class StampRulesTests
         Assert.False(checks.IsHeld(_aloneId));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Groups_and_writes_wait_until_the_ledger_knows_when_the_cluster_has_returned(bool hasFederatedTopics)
+    {
+        Stamp(new(Guid.NewGuid(), Offset: 7, AtMs: 9), rollback: null);
+        _ledger.Image = hasFederatedTopics ? _ledger.Image : _ledger.Image with { Topics = _ledger.Image.Topics.Clear() };
+        var checks = new ReplicaChecks(_driver.Machine, _ledger.Image, hasStamps: true);
+        _isCutOff = true;
+        Run(seconds: 2);
+        Assert.Equal((true, hasFederatedTopics), (checks.AwaitsStamp, checks.IsHeld(_aloneId)));
+
+        _isCutOff = false;
+        Run(seconds: 2);
+        Assert.False(checks.AwaitsStamp);
+        var returnedMs = _log[^1].AtMs;
+        Stamp(new(Guid.NewGuid(), Offset: 99, returnedMs + 1), rollback: null);
+        Assert.Equal(returnedMs, _ledger.Image.StampsOf("eu").ReturnedMs);
+    }
+
     [Fact]
     public void The_ledger_takes_no_settings_from_old_disks_and_mirrors_no_log_start_from_Apache_Kafka()
     {

@@ -58,7 +58,11 @@ internal sealed class DiskReports(MetadataStore metadata, PartitionTable partiti
                 await ReportAsync(cancel).ConfigureAwait(false);
             }
 
-            await tick.ConfigureAwait(false);
+            if (!await tick.ConfigureAwait(false))
+            {
+                return;
+            }
+
             wasIdle = partitions.Metrics.BatchesAppended == _stampedBatches;
             await ReportAsync(cancel).ConfigureAwait(false);
         }

@@ -40,7 +40,7 @@ internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(Federate
     private static readonly TimeSpan CopyLimit = 3 * GroupSettingsMirror.Interval;
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(500);
 
-    private readonly List<FederationCommand> _notes = [];
+    private readonly List<Execute> _notes = [];
 
     public List<(FederatedTopic Topic, DifferenceEffect Effect, string Text)> Differences { get; } = [];
 
@@ -55,7 +55,7 @@ internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(Federate
             yield return check.Run();
 
             // When the ledger's settings change, the links read the home's at once.
-            yield return All.Calls(check._notes.Select(static note => new Execute(note) { MayFail = true }));
+            yield return All.Calls(check._notes);
             if (machine.Now < end && check.Differences.Exists(static one => one.Effect == DifferenceEffect.NotCopied))
             {
                 yield return new Pause(LookAgainAfter);
@@ -82,18 +82,24 @@ internal sealed class TravelCheck(RegionMachine machine, IReadOnlyList<(Federate
         var target = source with { Region = to };
         yield return All.Calls([source, target]);
         var (home, mirror) = (source.Known, target.Known);
-        foreach (var topic in topics.Where(topic => mirror.Topics.ContainsKey(topic.ClusterName)))
+        foreach (var topic in topics)
         {
             var read = home.Topics.GetValueOrDefault(topic.ClusterName)?.ToImmutableSortedDictionary(StringComparer.Ordinal);
-            var differs = CompareTopic(topic, to, read ?? MirroredConfigs.Of(topic), mirror.Topics[topic.ClusterName]);
-            CompareGroups(topic, to, home, mirror);
+            var there = mirror.Topics.GetValueOrDefault(topic.ClusterName);
+            var differs = there is not null && CompareTopic(topic, to, read ?? MirroredConfigs.Of(topic), there);
 
-            // A new home on Apache Kafka takes some of its settings from the ledger.
+            // A new home on Apache Kafka takes settings from the ledger, so no move there begins before the ledger has the home's.
             if (read is not null && (differs || topic.IsOnKafka(to)))
             {
-                _notes.Add(SettingsRules.Note(topic, read));
+                _notes.Add(new(SettingsRules.Note(topic, read)) { MayFail = !topic.IsOnKafka(to) });
             }
 
+            if (there is null)
+            {
+                continue;
+            }
+
+            CompareGroups(topic, to, home, mirror);
             if (read is not null && topic.IsOnKafka(to))
             {
                 var starts = Enumerable.Range(0, topic.Partitions).Select(partition => CompareStart(topic, to, partition, read));

@@ -95,7 +95,7 @@ public sealed class ProduceConsumeTests(TwoRegions world)
         var topic = $"schema-{ending}";
         await CreateAsync(topic, 1);
         var written = await FedAsync($"produce {topic} --schema {await FileAsync($"{topic}.{ending}", schema)}", "{\"id\":9007199254740993}\n{\"id\":\"x\"}\n");
-        Assert.Equal(2, written.ExitCode);
+        Assert.True(written.ExitCode == 2, $"{written}");
         Assert.Matches(@"^fed: standard input, line 2: \$\.id: expected .*, found ""x""\. The first record was written, and no others\n$", written.Errors);
         Assert.Matches($" null 00[0-9A-F]{{8}}{hex} $", Assert.Single(ReadWithKafkaClient(topic, 1, 1)));
         Assert.Equal($"{{\"id\":{shown}}}\n", (await FedAsync($"consume {topic} --region us --follow --count 1 --format value")).Output);

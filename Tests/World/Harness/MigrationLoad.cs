@@ -83,8 +83,10 @@ internal sealed class MigrationLoad : IAsyncDisposable
     public async Task MoveAsync(TestFederation federation, params string[] target)
     {
         var before = Written().Select(Key).ToHashSet();
-        await using var fed = new ServerProcess(
-            ["dotnet", Run.Fed, "tenant", "move", "legacy", "--url", federation.Url("us"), "--to-cluster", .. target]);
+
+        // Clients commit every 5 s. The default wait of 6 s is too short for that on a busy machine.
+        string[] options = ["--commit-wait", "20s", "--url", federation.Url("us"), "--to-cluster", .. target];
+        await using var fed = new ServerProcess(["dotnet", Run.Fed, "tenant", "move", "legacy", .. options]);
         string Seen() => $"{fed}\n{federation.Output}";
 
         await Wait.UntilAsync(() => Task.FromResult(fed.HasExited || $"{fed}".Contains("not catch up", StringComparison.Ordinal)), Seen);

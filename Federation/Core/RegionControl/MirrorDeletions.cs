@@ -215,7 +215,8 @@ public sealed class MirrorDeletions
             MayFail = topic.FormerMirrorIn(_machine.Region)!.WasCompared && TieredTopics.IsOn(topic.Configs) && home.Result is [_],
         };
         yield return compare;
-        if ((compare.Failure is null ? compare.Result : compare.Cut with { Offsets = [.. home.Result![0].Ends] }).Beyond(ends) is [var lacked, ..])
+        var shared = compare.Failure is null ? compare.Result : compare.Cut with { Offsets = [.. home.Result![0].Ends] };
+        if (shared.Beyond(ends) is [var lacked, ..])
         {
             // The home copies the records back, or they become a fork.
             yield return All.One(DivergedMirrors.NoteIfDiverged(topic, _machine.Region, ends));

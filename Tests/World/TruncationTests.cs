@@ -40,7 +40,7 @@ public sealed class TruncationTests(ITestOutputHelper output)
     /// <summary>The old disk still has the member, so nothing else makes it join again.</summary>
     [Theory]
     [InlineData(false)]
-    [InlineData(true, Explicit = true)]
+    [InlineData(true)]
     public async Task A_member_skips_no_record_after_an_old_disk_under_a_topic_without_a_mirror(bool isFederated)
     {
         RealParts.PythonWith("kafka");

@@ -22,7 +22,7 @@ public sealed class BrokerFaultsTests(ITestOutputHelper output)
     [InlineData(Fault.CutOff, Explicit = true)]
     [InlineData(Fault.CannotSend, Explicit = true)]
     [InlineData(Fault.CannotReceive, Explicit = true)]
-    [InlineData(Fault.ControllerCutOff, Explicit = true)]
+    [InlineData(Fault.ControllerCutOff)]
     [InlineData(Fault.Paused)]
     [InlineData(Fault.SlowDisk, Explicit = true)]
     [InlineData(Fault.FullDisk, Explicit = true)]

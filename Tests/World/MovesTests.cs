@@ -55,7 +55,7 @@ public sealed partial class MovesTests(ThreeRegions world) : IClassFixture<Three
     /// A consumer in each region reads the records meanwhile. Prints how long applications wait for a move: the longest time for which one of the partitions acknowledges
     /// nothing.
     /// </summary>
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Applications_of_three_languages_wait_for_moves_and_see_no_error()
     {
         var regions = world.ForTest();
@@ -123,7 +123,7 @@ public sealed partial class MovesTests(ThreeRegions world) : IClassFixture<Three
         }
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task A_producer_without_idempotence_does_not_notice_that_the_home_moves()
     {
         var client = KafkaClients.Find("python");

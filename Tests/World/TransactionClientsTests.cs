@@ -19,8 +19,8 @@ public sealed class TransactionClientsTests(TenantRegions regions)
     [Theory]
     [InlineData("java")]
     [InlineData("librdkafka")]
-    [InlineData("kafkajs", Explicit = true)]
-    [InlineData("sarama", Explicit = true)]
+    [InlineData("kafkajs")]
+    [InlineData("sarama")]
     public Task A_client_commits_aborts_is_fenced_and_is_refused_another_home(string client) => RunAsync(Federation, Tenant, client, Far);
 
     /// <summary>Java uses the second version of the protocol, and librdkafka the first.</summary>

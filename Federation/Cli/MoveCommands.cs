@@ -95,7 +95,8 @@ internal static class MoveCommands
         {
             Description = "Fail over even if the region does not answer. Records that only this region has are then missing. When it returns, it keeps them in a separate topic, which `fed moves` shows",
         };
-        var duplicates = TopicCommands.AcceptDuplicates("a new home on Apache Kafka may store a producer's last batches again");
+        var duplicates = TopicCommands.AcceptDuplicates(
+            "a new home on Apache Kafka may store a producer's last batches again, and that a bundle with Kafka is not cut atomically");
         return new Command("failover", "Moves a lost region's homes and applications. A region that still answers hands them over without loss.")
             {
                 region, cluster, To, acceptLoss, duplicates, OnlyTenant, WithClients, NoClients, PlanCommand.Build(),

@@ -35,7 +35,8 @@ internal static class HomeChanges
             ? form.Check("accept-loss", "Accept the loss of records", $"Needed if {region} does not answer. Records that only it has are missing until it returns with its disks.")
             : AcceptsWait(form);
         var repeats = isFailover && form.Check(
-            "accept-duplicates", "Accept duplicates", "Needed for a new home on Apache Kafka, which may store the last batches again.");
+            "accept-duplicates", "Accept duplicates",
+            "Needed for a new home on Apache Kafka, which may store the last batches again, and for a bundle with Kafka.");
         var aborts = form.Check("abort-transactions", "Abort transactions that stay open", "Their records are lost.");
         var leaves = form.Check("no-clients", "Move only the homes", $"Applications keep using {region}. Start no consumer elsewhere.");
         var description = isFailover ? "Its homes and applications go to other regions. If it still answers, no record is lost."

@@ -48,8 +48,19 @@ internal static class SequenceRules
     {
         var found = new List<ProducerSample>();
         yield return ActiveProducers.Read(kafkaIds.Keys, found, needsAll: true) with { Cluster = cluster, MayFail = mayNotDescribe };
-        var topics = found.Where(static one => one.Last is { Sequence: >= 0 } && !GapMarkers.IsOfLink(one.ProducerId))
-            .GroupBy(static one => one.Topic).Select(same => SequencesOf(machine, same.Key, kafkaIds[same.Key], same)).ToList();
+        var byTopic = found.Where(static one => one.Last is { Sequence: >= 0 } && !GapMarkers.IsOfLink(one.ProducerId))
+            .ToLookup(static one => one.Topic);
+        var sinceMs = machine.WallMs - (long)FormerSequences.Duration.TotalMilliseconds;
+        bool MayRetry(ProducerSample one) => one.LastMs >= sinceMs && !KeyedProducerIds.Has(one.ProducerId);
+        if (byTopic.FirstOrDefault(same => same.Count(MayRetry) > Limits.MaxMovedSequencesPerTopic) is { } crowded)
+        {
+            yield return All.One(giveUp(
+                $"Apache Kafka could store batches twice: more than {Limits.MaxMovedSequencesPerTopic} pairs of a producer and a partition "
+                + $"have written to {crowded.Key} in {FormerSequences.Duration.Minutes} minutes. Stop some producers, and try again then"));
+            yield break;
+        }
+
+        var topics = byTopic.Select(same => SequencesOf(machine, same.Key, kafkaIds[same.Key], same)).ToList();
         if (topics.Count == 0)
         {
             yield break;

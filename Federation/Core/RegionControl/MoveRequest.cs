@@ -47,7 +47,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>A home that does not answer is given up.</summary>
     public bool AcceptsLoss { get; init; }
 
-    /// <summary>It is given up also for a home on Apache Kafka, which does not get its producers' sequences.</summary>
+    /// <summary>It is given up also if records may be stored or processed twice, because of Apache Kafka.</summary>
     public bool AcceptsDuplicates { get; init; }
 
     /// <summary>The moves begin even if the new homes lack many records.</summary>
@@ -321,10 +321,8 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield return All.One(move.FindMirror(topic, _reports, found => hasMirror = found));
         }
 
-        // Operators have accepted this for a topic with automatic failover. The registry's writes cannot be repeated.
-        var mayRepeat = !AcceptsDuplicates && topic is { Failover: FailoverMode.Manual, IsSchemaLog: false }
-            && _machine.Image.LedBy(topic).Any(member => member.IsOnKafka(new(move.To)));
-        if (AcceptsLoss && hasMirror != false && !mayRepeat)
+        var repeats = AcceptsDuplicates ? null : WhyRepeats(topic, move.To);
+        if (AcceptsLoss && hasMirror != false && repeats is null)
         {
             var failover = move.Failover(_machine.Image, topic, _reports) with { Lease = hasLeaseEnded ? lease : null };
             yield return All.One(move.Decide(failover));
@@ -338,9 +336,8 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
         var loss = $"{from} does not hand over {NameOf(topic)}; records that only {from} has would be missing: "
             + "accept that with --accept-loss";
-        var duplicates = $"{move.To} has {NameOf(topic)} on Apache Kafka, which would store again what {from} has stored without an "
-            + "acknowledgement: accept that with --accept-duplicates";
-        move.Refusal = (AcceptsLoss, hasMirror, mayRepeat) switch
+        var duplicates = $"{repeats}: accept that with --accept-duplicates";
+        move.Refusal = (AcceptsLoss, hasMirror, repeats is not null) switch
         {
             (false, _, false) => loss,
             (false, _, true) => $"{loss}. {duplicates}",
@@ -348,4 +345,16 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             _ => duplicates,
         };
     }
+
+    /// <summary>Why a failover may store or process records twice; null if it cannot.</summary>
+    private string? WhyRepeats(FederatedTopic topic, string home) => topic switch
+    {
+        { IsCommitLog: true } when !topic.HasCut() => $"{NameOf(topic)} is or was on Apache Kafka, so {home} may have parts of its last "
+            + "transactions, and its groups may repeat or skip their input",
+
+        // Operators have accepted this for a topic with automatic failover. The registry's writes cannot be repeated.
+        { Failover: FailoverMode.Manual, IsSchemaLog: false } when _machine.Image.LedBy(topic).Any(member => member.IsOnKafka(new(home))) =>
+            $"{home} has {NameOf(topic)} on Apache Kafka, which would store again what {topic.Home} has stored without an acknowledgement",
+        _ => null,
+    };
 }

@@ -30,7 +30,10 @@ public sealed record MoveBody
     /// <summary>Accept that acknowledged records may be lost if only the old home has them.</summary>
     public bool AcceptLoss { get; init; }
 
-    /// <summary>Accept that a new home on Apache Kafka may store a producer's last batches again. Absent: it is refused.</summary>
+    /// <summary>
+    /// Accept that a new home on Apache Kafka may store a producer's last batches again, and that a bundle with Kafka is not cut
+    /// atomically. Absent: it is refused.
+    /// </summary>
     public bool? AcceptDuplicates { get; init; }
 
     /// <summary>

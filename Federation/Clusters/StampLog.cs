@@ -67,19 +67,27 @@ internal static class StampLog
     /// Throws if the cluster lacks one of the stamps. Then what it has answered before may be from old disks. Returns false if their
     /// partition is offline: that must not stop the mirrors of other partitions.
     /// </summary>
-    public static async Task<bool> RequireAsync(ClusterClient calls, IReadOnlyList<ClusterStamp> remembered, CancellationToken cancel)
+    public static async Task<bool> RequireAsync(ClusterClient calls, IReadOnlyList<ClusterStamp> remembered, CancellationToken cancel) =>
+        await HasAsync(calls, remembered, cancel).ConfigureAwait(false) switch
+        {
+            false => throw new IOException("it lacks its last stamp, so its disks may be old"),
+            var hasAll => hasAll is true,
+        };
+
+    /// <summary>Whether the cluster has all of the stamps; null if their partition is offline.</summary>
+    public static async Task<bool?> HasAsync(ClusterClient calls, IReadOnlyList<ClusterStamp> remembered, CancellationToken cancel)
     {
         foreach (var stamp in remembered)
         {
             var (exists, leader) = await FindAsync(calls, cancel).ConfigureAwait(false);
             if (exists && leader is null)
             {
-                return false;
+                return null;
             }
 
             if (!exists || !(await ReadAsync(calls, leader!, stamp.Offset, cancel).ConfigureAwait(false)).Confirms(stamp))
             {
-                throw new IOException("it lacks its last stamp, so its disks may be old");
+                return false;
             }
         }
 

@@ -39,12 +39,16 @@ public sealed class TruncationTests(ITestOutputHelper output)
 
     /// <summary>The old disk still has the member, so nothing else makes it join again.</summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_member_skips_no_record_after_an_old_disk_under_a_topic_without_a_mirror(bool isFederated)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true, Explicit = true)]
+    public async Task A_member_skips_no_record_after_an_old_disk_under_a_topic_without_a_mirror(bool isFederated, bool isOnKafka)
     {
         RealParts.PythonWith("kafka");
-        await using var federation = TestFederation.OfSingleMachines("us", "eu");
+        await using var kafka = isOnKafka ? new KafkaBroker { Restarts = true } : null;
+        await (kafka?.StartAsync() ?? Task.CompletedTask);
+        await using var federation = new TestFederation(RegionPlan.Single("us"), PlanOfEu(kafka)) { HasTls = false };
         await federation.StartAsync();
         var (tenant, eu) = (await federation.NewTenantAsync(), federation["eu"][1]);
         if (isFederated)
@@ -59,17 +63,13 @@ public sealed class TruncationTests(ITestOutputHelper output)
         {
             var command = await FollowingLibrary.BuildAsync("kafka-python", folder);
             await using var consumer = await StartAsync(new("kafka-python", "kafka-python"), command, new(tenant.Credential, "eu"), folder);
-            await eu.KillAsync();
-            var old = eu.SaveDisk();
-            await eu.StartAsync();
+            var rollBack = await (kafka is null ? SaveDiskAsync(eu) : SaveDiskAsync(kafka));
             await WriteAsync(tenant, "eu", Lost);
             await UntilReadAsync([consumer], Lost);
-            await UntilStampedAsync(federation, tenant);
+            await UntilStampedAsync(federation, tenant, kafka?.Bootstrap ?? federation["eu"].Brokers);
 
             consumer.Freeze();
-            await eu.KillAsync();
-            eu.RestoreDisk(old);
-            await eu.StartAsync();
+            await rollBack();
             await WriteAsync(tenant, "eu", Later);
             consumer.Thaw();
             await UntilReadAsync([consumer], Later);
@@ -80,12 +80,40 @@ public sealed class TruncationTests(ITestOutputHelper output)
         }
     }
 
+    private static RegionPlan PlanOfEu(KafkaBroker? kafka) =>
+        kafka is null ? RegionPlan.Single("eu") : RegionPlan.On("eu", kafka.Bootstrap);
+
+    /// <summary>Returns the step that starts the machine with the saved disk.</summary>
+    private static async Task<Func<Task>> SaveDiskAsync(Machine machine)
+    {
+        await machine.KillAsync();
+        var old = machine.SaveDisk();
+        await machine.StartAsync();
+        return async () =>
+        {
+            await machine.KillAsync();
+            machine.RestoreDisk(old);
+            await machine.StartAsync();
+        };
+    }
+
+    private static async Task<Func<Task>> SaveDiskAsync(KafkaBroker kafka)
+    {
+        await kafka.SaveDiskAsync();
+        return async () =>
+        {
+            await kafka.KillAsync();
+            await kafka.RestoreDiskAsync();
+            await kafka.StartAsync();
+        };
+    }
+
     /// <summary>Region eu appends a stamp only after it has told the ledger of the one before.</summary>
-    private static Task UntilStampedAsync(TestFederation federation, TestTenant tenant)
+    private static Task UntilStampedAsync(TestFederation federation, TestTenant tenant, string brokers)
     {
         long Count()
         {
-            var config = new ConsumerConfig { BootstrapServers = federation["eu"].Brokers, GroupId = "probe" };
+            var config = new ConsumerConfig { BootstrapServers = brokers, GroupId = "probe" };
             using var probe = new ConsumerBuilder<Ignore, Ignore>(config).SetLogHandler(static (_, _) => { }).Build();
             return probe.QueryWatermarkOffsets(new("__federation_stamps", 0), Wait.Limit).High.Value;
         }
@@ -154,8 +182,7 @@ public sealed class TruncationTests(ITestOutputHelper output)
 
     private async Task RunAsync(KafkaBroker? kafka, FollowingLibrary[] libraries)
     {
-        var eu = kafka is null ? RegionPlan.Single("eu") : RegionPlan.On("eu", kafka.Bootstrap);
-        await using var federation = new TestFederation(RegionPlan.Single("us"), eu);
+        await using var federation = new TestFederation(RegionPlan.Single("us"), PlanOfEu(kafka));
         await federation.StartAsync();
         var tenant = await federation.NewTenantAsync();
         await tenant.FedAsync("us", "topic", "create", Topic, "--home", "eu", "--mirror", "us", "--partitions", "1");

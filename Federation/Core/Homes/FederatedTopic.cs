@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Federation.Core.ApacheKafka;
+using Federation.Core.Recovery;
 using Kernel.Ids;
 
 namespace Federation.Core.Homes;
@@ -88,8 +89,9 @@ public sealed record FederatedTopic(
     internal bool IsCompacted() => (Configs.GetValueOrDefault("cleanup.policy") ?? Defaults?.GetValueOrDefault("cleanup.policy") ?? "")
         .Contains("compact", StringComparison.Ordinal);
 
-    /// <summary>Whether gateways must refuse writes, because the home is changing and its brokers accept them in any case.</summary>
-    public bool IsFencedByGateways() => Move is { IsCancelled: false, AwaitedTransaction: null } && IsOnKafka(Home);
+    /// <summary>Whether gateways must refuse writes, because the home is changing or has old disks, and its brokers accept them.</summary>
+    public bool IsFencedByGateways() =>
+        IsOnKafka(Home) && (Move is { IsCancelled: false, AwaitedTransaction: null } || this.AwaitsRestore());
 
     /// <summary>Who decides that the home is lost.</summary>
     public FailoverMode Failover { get; init; }

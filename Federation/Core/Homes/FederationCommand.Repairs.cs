@@ -37,6 +37,9 @@ public abstract partial record FederationCommand
         string Cluster, IReadOnlyList<Recovery.ClusterStamp> Checked, Recovery.ClusterStamp Stamp, Recovery.Rollback? Rollback)
         : FederationCommand
     {
+        /// <inheritdoc cref="Recovery.RememberedStamps.IsOnKafka"/>
+        public bool IsOnKafka { get; init; }
+
         internal Recovery.StampBug Bug { get; init; }
     }
 

@@ -38,6 +38,9 @@ public abstract partial record FederationRecord
     public sealed record StampNoted(string Cluster, string Region, Recovery.ClusterStamp Stamp, Recovery.Rollback? Rollback)
         : FederationRecord
     {
+        /// <inheritdoc cref="Recovery.RememberedStamps.IsOnKafka"/>
+        public bool IsOnKafka { get; init; }
+
         internal override bool NeedsSafeDefaults => true;
     }
 

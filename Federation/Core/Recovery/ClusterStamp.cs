@@ -20,7 +20,9 @@ public sealed record ClusterStamp(Guid Run, long Offset, long AtMs)
 
 /// <summary>What the control ledger remembers of a cluster's stamps.</summary>
 /// <param name="Stamps">The last one, and those of lost copies of the ledger that have not been checked yet.</param>
-/// <param name="Unlisted">A rollback for which the topics that clients have created have no reports yet; null for none.</param>
+/// <param name="Unlisted">
+/// A rollback for which the topics that clients have created have no reports yet, or Apache Kafka's groups still have their members.
+/// </param>
 public sealed record RememberedStamps(ImmutableArray<ClusterStamp> Stamps, Rollback? Unlisted)
 {
     public static readonly RememberedStamps None = new([], null);
@@ -30,6 +32,9 @@ public sealed record RememberedStamps(ImmutableArray<ClusterStamp> Stamps, Rollb
     /// groups write nothing before it.
     /// </summary>
     public long ReturnedMs { get; init; }
+
+    /// <summary>The cluster is Apache Kafka, which serves clients before any check. So gateways make them wait.</summary>
+    public bool IsOnKafka { get; init; }
 }
 
 /// <summary>A cluster has lost its records from some time on. Both times are in milliseconds since the Unix epoch.</summary>

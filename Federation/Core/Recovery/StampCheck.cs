@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.TenantMoves;
 using Kernel.Machines;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -23,6 +24,8 @@ internal sealed class StampCheck(RegionMachine machine)
     /// <summary>A command has at most 4 MiB.</summary>
     private const int NamesPerCommand = 10_000;
 
+    private const int GroupsAtOnce = 8;
+
     private Instant _stampedAt = machine.Now;
     private object? _stampedTopics;
     private long _stampedEndSum;
@@ -43,12 +46,12 @@ internal sealed class StampCheck(RegionMachine machine)
     public void Start() => machine.Repeat(Advance, BusyInterval);
 
     /// <summary>Checks the remembered stamps. It writes only if one seems to be missing.</summary>
-    public RegionCall Verify() => All.One(Run(Cluster, machine.Image.StampsOf(Cluster).Stamps, advances: false)) with { MayFail = true };
+    public RegionCall Verify() => All.One(Check(machine.Image.StampsOf(Cluster), advances: false)) with { MayFail = true };
 
     /// <summary>One check.</summary>
     /// <param name="remembered">What the ledger had before the first call.</param>
     internal static IEnumerable<RegionCall> Run(
-        string cluster, IReadOnlyList<ClusterStamp> remembered, bool advances, StampBug bug = StampBug.None)
+        string cluster, IReadOnlyList<ClusterStamp> remembered, bool advances, bool isOnKafka, StampBug bug = StampBug.None)
     {
         foreach (var stamp in remembered.TakeWhile(_ => !advances))
         {
@@ -97,10 +100,15 @@ internal sealed class StampCheck(RegionMachine machine)
         }
 
         var rollback = lost is null ? null : new Rollback(keptMs, lost.AtMs);
-        yield return new Execute(new FederationCommand.NoteStamp(cluster, remembered, append.Result, rollback) { Bug = bug })
-        {
-            Limit = Timeout,
-        };
+        var note = new FederationCommand.NoteStamp(cluster, remembered, append.Result, rollback) { IsOnKafka = isOnKafka, Bug = bug };
+        yield return new Execute(note) { Limit = Timeout };
+    }
+
+    private IEnumerable<RegionCall> Check(RememberedStamps known, bool advances)
+    {
+        var kind = new ReadKind { Limit = Timeout };
+        yield return kind;
+        yield return All.One(Run(Cluster, known.Stamps, advances, kind.Result == ClusterKind.ApacheKafka));
     }
 
     private IEnumerable<RegionCall> Advance()
@@ -111,7 +119,7 @@ internal sealed class StampCheck(RegionMachine machine)
         if (machine.HasSafeDefaults && (hasChanged || machine.Now - _stampedAt >= IdleInterval)
             && StampRules.NeedsStamps(image, machine.Region))
         {
-            var attempt = All.One(Run(Cluster, known.Stamps, advances: true)) with { MayFail = true };
+            var attempt = All.One(Check(known, advances: true)) with { MayFail = true };
             yield return attempt;
             if (attempt.Failure is null)
             {
@@ -124,12 +132,22 @@ internal sealed class StampCheck(RegionMachine machine)
             }
         }
 
-        if (machine.Image.StampsOf(Cluster).Unlisted is { } rollback)
+        if (machine.Image.StampsOf(Cluster) is { Unlisted: { } rollback } after)
         {
+            yield return All.One(after.IsOnKafka ? RemoveMembers() : []);
             yield return All.One(ReportLocalTopics(rollback));
         }
 
-        yield return new Pause(BusyInterval);
+        yield return new Pause(BusyInterval) { Until = now => IsNews(now, image) };
+    }
+
+    /// <summary>They may be beyond the ends of the logs. Our coordinators remove them before they load their groups.</summary>
+    private static IEnumerable<RegionCall> RemoveMembers()
+    {
+        var groups = new TenantCall.ReadNamedGroups(static _ => true);
+        yield return groups;
+        var running = groups.Result.Where(static group => group.Members.Count > 0);
+        yield return new All(running.Select(static group => new[] { new TenantCall.RemoveMembers(group) }), GroupsAtOnce);
     }
 
     private IEnumerable<RegionCall> ReportLocalTopics(Rollback rollback)

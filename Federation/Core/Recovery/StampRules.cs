@@ -8,8 +8,7 @@ namespace Federation.Core.Recovery;
 
 /// <summary>
 /// The ledger's rules for the stamps of clusters. If a cluster lacks a remembered stamp, each topic with its home there gets a loss report,
-/// and is restored. Without a mirror, that only sends its consumers back, for which Apache Kafka would have to hold writes. A part of
-/// <see cref="FederationLedger"/>. Pure.
+/// and is restored. Without a mirror, that only sends its consumers back. A part of <see cref="FederationLedger"/>. Pure.
 /// </summary>
 internal static class StampRules
 {
@@ -49,7 +48,8 @@ internal static class StampRules
             return Accept();
         }
 
-        var noted = Accept(new FederationRecord.StampNoted(cluster.Name, cluster.Region.Name, note.Stamp, note.Rollback));
+        var noted = Accept(
+            new FederationRecord.StampNoted(cluster.Name, cluster.Region.Name, note.Stamp, note.Rollback) { IsOnKafka = note.IsOnKafka });
         return note.Rollback is null ? noted : cluster.HasLostData(noted);
     }
 
@@ -69,7 +69,7 @@ internal static class StampRules
         var (before, region) = (image.StampsOf(noted.Cluster), new RegionId(noted.Region));
         image = With(image, noted.Cluster, new([noted.Stamp], noted.Rollback ?? before.Unlisted)
         {
-            ReturnedMs = noted.Rollback is null ? before.ReturnedMs : noted.Stamp.AtMs,
+            ReturnedMs = noted.Rollback is null ? before.ReturnedMs : noted.Stamp.AtMs, IsOnKafka = noted.IsOnKafka,
         });
         if (noted.Rollback is not { } rollback)
         {
@@ -88,8 +88,7 @@ internal static class StampRules
             [
                 new(new(region, null), topic.FencingEpoch, Start: [-1])
                 {
-                    HasReturned = true, Rollback = rollback,
-                    NeedsRestore = topic.Home == region && (!topic.Mirrors.IsEmpty || !topic.IsOnKafka(region)),
+                    HasReturned = true, Rollback = rollback, NeedsRestore = topic.Home == region,
                 },
             ]),
         }));

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Federation.Clusters;
 using Federation.Core.Regions;
 using Federation.Core.Routing;
 using Kernel.Ids;
@@ -16,7 +17,8 @@ namespace Federation.Gateway.Upstream;
 /// thousand clients of a dead broker must not make a thousand connection attempts. A broker that accepts connections but does not answer is down, too: the
 /// gateway checks it regularly, and closes all connections to it when it does not answer. Thread-safe.
 /// </summary>
-internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions options, GatewayMetrics metrics) : IDisposable
+internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions options, GatewayMetrics metrics, StampGate? stamps = null)
+    : IDisposable
 {
     private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LastBackoff = TimeSpan.FromSeconds(1);
@@ -106,6 +108,13 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
             {
                 // The kernel accepts connections even if the broker's process hangs, so wait for an answer.
                 Up(await AskVersionsAsync(client, either.Token).ConfigureAwait(false));
+            }
+
+            if (stamps is not null
+                && await stamps.WhyClosedAsync(new(address.Host, address.Port), cancel).ConfigureAwait(false) is not null)
+            {
+                Drop(client);
+                return null;
             }
 
             _clients[client] = true;

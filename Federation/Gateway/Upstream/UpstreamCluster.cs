@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
+using Federation.Clusters;
 using Federation.Core.Connections;
+using Federation.Core.Recovery;
 using Federation.Core.Routing;
 using Hosting;
 using Kernel.Machines;
@@ -29,6 +31,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<(string Name, Guid Id), TaskCompletionSource> _followed = new();
+    private readonly StampGate? _stamps = StampGateOf(options);
     private readonly Lock _gate = new();
     private volatile TaskCompletionSource _refresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile RouteTable _routes = RouteTable.Empty;
@@ -76,6 +79,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
             broker.Dispose();
         }
 
+        await (_stamps?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
         _stopping.Dispose();
     }
 
@@ -218,7 +222,15 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
 
     private UpstreamBroker BrokerAt(BrokerAddress address) => _brokers.GetOrAdd(address, static (a, owner) => owner.NewBroker(a), this);
 
-    private UpstreamBroker NewBroker(BrokerAddress address) => new(address, options, metrics);
+    private UpstreamBroker NewBroker(BrokerAddress address) => new(address, options, metrics, _stamps);
+
+    /// <summary>Another region's link checks the stamps of its cluster itself.</summary>
+    private static StampGate? StampGateOf(GatewayOptions options)
+    {
+        var name = options.FurtherCluster ?? options.Region.Name;
+        return options is { Link: null, Directory: { } ledger }
+            ? new(name, options.Cluster, () => ledger.Image.StampsOf(name), options.Clock, options.Logger) : null;
+    }
 
     private async Task RunAsync()
     {

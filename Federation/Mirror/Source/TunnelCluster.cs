@@ -1,12 +1,14 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
+using Federation.Clusters;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
 
 namespace Federation.Mirror.Source;
 
 /// <summary>Opens the tunnel's connections to the brokers of one cluster, and signs in there. Thread-safe.</summary>
-internal sealed class TunnelCluster(ClusterAddress cluster, TimeSpan connectLimit) : IAsyncDisposable
+/// <param name="stamps">Null if the connections only check passwords. This owns it.</param>
+internal sealed class TunnelCluster(ClusterAddress cluster, TimeSpan connectLimit, StampGate? stamps) : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<int, (string Host, int Port)> _brokers = new();
     private readonly ClusterClient _client = new(cluster, "federation-tunnel", limit: ClusterConnection.QueryLimit);
@@ -14,7 +16,11 @@ internal sealed class TunnelCluster(ClusterAddress cluster, TimeSpan connectLimi
 
     public ClusterAddress Address => cluster;
 
-    public ValueTask DisposeAsync() => _client.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync().ConfigureAwait(false);
+        await (stamps?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+    }
 
     /// <param name="broker">The broker's id; null for any broker.</param>
     public async Task<Stream> ConnectAsync(int? broker, CancellationToken cancel)
@@ -66,6 +72,10 @@ internal sealed class TunnelCluster(ClusterAddress cluster, TimeSpan connectLimi
         try
         {
             stream = new NetworkStream(await HostNames.ConnectAsync(host, port, limit.Token).ConfigureAwait(false), ownsSocket: true);
+            if (stamps is not null && await stamps.WhyClosedAsync(new(host, port), limit.Token).ConfigureAwait(false) is { } why)
+            {
+                throw new IOException(why);
+            }
 
             // The gateway does not have this cluster's credentials. So sign in here, before the gateway uses the connection.
             return cluster.Access is { } access ? await access.OpenAsync(stream, host, "federation-tunnel", limit.Token).ConfigureAwait(false) : stream;

@@ -1,4 +1,6 @@
+using Federation.Clusters;
 using Federation.Core.Links;
+using Federation.Core.Recovery;
 using Federation.Core.Removal;
 using Google.Protobuf;
 using Grpc.Core;
@@ -89,7 +91,9 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
             if (!_clusters.TryGetValue((asked.Cluster, withoutSignIn), out var cluster) || cluster.Address != address)
             {
                 _ = cluster?.DisposeAsync().AsTask();
-                _clusters[(asked.Cluster, withoutSignIn)] = cluster = new(address, options.Settings.ConnectLimit);
+                StampGate? stamps = withoutSignIn ? null
+                    : new(asked.Cluster, address, () => options.View.Image.StampsOf(asked.Cluster), options.Clock, options.Logger);
+                _clusters[(asked.Cluster, withoutSignIn)] = cluster = new(address, options.Settings.ConnectLimit, stamps);
             }
 
             return cluster;

@@ -1,7 +1,9 @@
+using Federation.Core.Consumers;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Recovery;
 using Federation.Core.RegionControl;
+using Federation.Core.TenantMoves;
 using static Tests.Unit.Homes.OrdersLedger;
 
 namespace Tests.Unit.Homes;
@@ -15,6 +17,8 @@ public sealed class StampRulesTests
     private readonly Guid _aloneId = Guid.NewGuid();
     private long _appended;
     private bool _isCutOff;
+    private bool _hasCoordinators = true;
+    private ClusterKind _kind = ClusterKind.Federation;
 
     public StampRulesTests()
     {
@@ -119,6 +123,30 @@ public sealed class StampRulesTests
         Assert.Equal((false, true), (_ledger.Orders.HasDoubtfulStart(), _ledger.Orders.AwaitsRestore()));
     }
 
+    [Fact]
+    public void Apache_Kafka_stays_closed_until_the_members_of_its_groups_are_removed()
+    {
+        (_kind, _hasCoordinators) = (ClusterKind.ApacheKafka, false);
+        Stamp(new(Guid.NewGuid(), Offset: 7, AtMs: 9), rollback: null);
+        new StampCheck(_driver.Machine).Start();
+        Run(seconds: 300);
+        Assert.True(_ledger.Image.StampsOf("eu") is { IsOnKafka: true, Unlisted: not null });
+
+        _hasCoordinators = true;
+        Run(seconds: 300);
+        Assert.Null(_ledger.Image.StampsOf("eu").Unlisted);
+        Assert.Equal("demo.busy", Assert.Single(_driver.Calls.OfType<TenantCall.RemoveMembers>()).Group.Name);
+    }
+
+    [Fact]
+    public void Gateways_refuse_writes_to_old_disks_of_Apache_Kafka_also_without_a_mirror()
+    {
+        _ledger.Do(new FederationCommand.NoteKafkaReplica("demo", "alone", _aloneId, 1, Eu, _aloneId, IsFilling: false));
+        Assert.False(_ledger.Image.Topics["demo.alone"].IsFencedByGateways());
+        Stamp(new(Guid.NewGuid(), Offset: 0, AtMs: 9), new(KeptMs: null, LostMs: 5));
+        Assert.True(_ledger.Image.Topics["demo.alone"].IsFencedByGateways());
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -133,6 +161,9 @@ public sealed class StampRulesTests
         Assert.False(_ledger.Orders.AwaitsRestore());
     }
 
+    private static GroupSample Group(string name, GroupMember[] members) =>
+        new(name, GroupType.Classic, "", members, new Dictionary<Kernel.Ids.TopicPartition, SampledOffset>());
+
     private void Stamp(ClusterStamp stamp, Rollback? rollback) =>
         _ledger.Do(new FederationCommand.NoteStamp("eu", _ledger.Image.StampsOf("eu").Stamps, stamp, rollback));
 
@@ -145,6 +176,9 @@ public sealed class StampRulesTests
 
         return call switch
         {
+            RegionCall.ReadKind => _kind,
+            TenantCall.ReadNamedGroups when !_hasCoordinators => new RegionFailure("no leader"),
+            TenantCall.ReadNamedGroups => new[] { Group("demo.idle", []), Group("demo.busy", [new("a", null, "", GroupType.Classic, [])]) },
             StampCall.Append => _log[^1],
             StampCall.Read read => new StoredStamp(_log.ElementAtOrDefault((int)read.Offset), LogStart: 0),
             StampCall.ListTopics => new[] { "demo.alone", "demo.local" },

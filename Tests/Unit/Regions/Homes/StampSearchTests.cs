@@ -120,7 +120,7 @@ public sealed class StampSearchTests(ITestOutputHelper output)
     /// <summary>Runs the procedure again with its earlier answers, and carries out its next call.</summary>
     private static State Advance(State state, Check check)
     {
-        using var calls = StampCheck.Run("eu", check.Remembered, check.Advances, state.Bug).GetEnumerator();
+        using var calls = StampCheck.Run("eu", check.Remembered, check.Advances, isOnKafka: false, state.Bug).GetEnumerator();
         foreach (var answer in check.Answers)
         {
             calls.MoveNext();

@@ -131,14 +131,14 @@ public static class TopicChecks
 
             finding = finding with
             {
-                Remedy = "Records that a mirror had are not lost. `fed moves` shows from which offsets on others may be. "
+                Remedy = "Records that a mirror had are not lost. `fed moves` shows the first offsets of the missing ones. "
                     + $"Have their producers send only those again, and then close the report with {close}.",
             };
             return topic.Home != region || !topic.HasDoubtfulStart() ? finding : finding with
             {
-                Remedy = $"If an old retention has deleted records in {region}, first move the home with "
-                    + $"`fed topic move {Arguments(topic)} --to {topic.Mirrors[0]}`: the mirrors keep them until the report is closed. "
-                    + finding.Remedy,
+                Remedy = $"{finding.Remedy} But if the old disks had a shorter retention, first move the home with "
+                    + $"`fed topic move {Arguments(topic)} --to {topic.Mirrors[0]}`: until the report is closed, the mirrors keep the "
+                    + "records that it has deleted.",
             };
         }
 
@@ -162,7 +162,8 @@ public static class TopicChecks
     private static Finding LossOpen(string topic, RegionId region, Rollback rollback, string close) => FindingKind.LossOpen.About(
         FindingSubject.Topic(topic),
         $"{topic} may lack records that {region} has acknowledged, because {region} has lost data: {rollback.Describe()}",
-        $"Have the producers send the records of that time again, and then close the report with {close}.");
+        "Have the producers send all records from the time of the disks until the outage again; the topic may have the first of them. "
+            + $"If the topic is newer than the disks, create it again. Then close the report with {close}.");
 
     /// <summary>Automatic failovers from regions that have not returned yet.</summary>
     private static IEnumerable<Finding> AutomaticFailovers(FederationImage image) => image.Topics.Values

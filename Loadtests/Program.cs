@@ -11,6 +11,7 @@ using Loadtests.Production;
 using Loadtests.Protocols;
 using Loadtests.Quotas;
 using Loadtests.Registry;
+using Loadtests.Requests;
 using Loadtests.Scenarios;
 using Loadtests.Tenants;
 
@@ -20,6 +21,9 @@ const string Usage = """
     Loadtests production [options]   three machines as `fed init` writes them, beside Apache Kafka and with the aims, as one table
       --loads latency,produce,fetch,wide (all)  --program FED (this tree's build)  --kafka yes|no  --peers FOLDER (../shared/peers)
       --rounds N (3)  --seconds S (5)  --warmup S (30)  --port-offset N (1600)
+
+    Loadtests requests [options]   messages, system calls, context switches and allocated bytes of each request there. Needs perf
+      --program FED  --peers FOLDER  --seconds S (5)  --warmup S (30)  --port-offset N (1600)
 
     Loadtests costs [options]   what gateway, brokers, mirror and registry cost, beside Apache Kafka and with the aims, as one table
       --rows produce,fetch,tls,connections,brokers,partitions,up,registry (all)  --kafka yes|no  --peers FOLDER (../shared/peers)
@@ -60,6 +64,9 @@ try
             return await BenchCommand.RunAsync(BenchOptions.Parse(rest)).ConfigureAwait(false);
         case ["production", .. var rest]:
             return await new ProductionCommand(ProductionOptions.Parse(rest)).RunAsync().ConfigureAwait(false);
+        case ["requests", .. var rest]:
+            var counted = ProductionOptions.Parse(rest, refused: ["--loads", "--rounds", "--kafka"]);
+            return await new RequestsCommand(counted).RunAsync().ConfigureAwait(false);
         case ["costs", .. var rest]:
             return await CostsCommand.RunAsync(CostsOptions.Parse(rest)).ConfigureAwait(false);
         case ["distance", .. var rest]:

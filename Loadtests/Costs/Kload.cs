@@ -20,6 +20,9 @@ internal sealed class Kload(string peers, Started started)
     /// <summary>Whether single requests may fail.</summary>
     public bool AllowsErrors { get; init; }
 
+    /// <summary>A program that starts it, with that program's arguments; empty for none.</summary>
+    public string[] StartedBy { get; init; } = [];
+
     /// <summary>Runs a command, and returns its figures. With a credential, it signs in with SASL/PLAIN. Throws <see cref="LoadException"/>, also if requests have failed.</summary>
     /// <param name="options">Further options, with blanks between them.</param>
     public async Task<Func<string, double>> RunAsync(string command, Place place, double warmUp, double seconds, FormattableString options)
@@ -33,14 +36,15 @@ internal sealed class Kload(string peers, Started started)
         var clients = place.Listener.Clients;
         string[] arguments =
         [
-            command, "--json", "-", "--bootstrap", clients.BootstrapServers,
+            .. StartedBy, program, command, "--json", "-", "--bootstrap", clients.BootstrapServers,
             .. FormattableString.Invariant($"--warmup {warmUp} --seconds {seconds}").Split(' '),
             .. options.ToString(CultureInfo.InvariantCulture).Split(' '),
             .. clients.SaslUsername is { } user ? ["--sasl-plain", $"{user}:{clients.SaslPassword}"] : Array.Empty<string>(),
             .. clients.SslCaLocation is { } authority ? ["--tls-ca", authority] : Array.Empty<string>(),
         ];
         var name = $"kload {command} ({place})";
-        var output = await started.Add(() => new Command(name, new(program, arguments))).EndAsync(TimeSpan.FromSeconds(warmUp + seconds) + Patience).ConfigureAwait(false);
+        var output = await started.Add(() => new Command(name, new(arguments[0], arguments[1..])))
+            .EndAsync(TimeSpan.FromSeconds(warmUp + seconds) + Patience).ConfigureAwait(false);
         using var document = JsonDocument.Parse(output);
         var figures = document.RootElement.Clone();
         return figures.TryGetProperty("error_kinds", out var errors) && command != "many" && !AllowsErrors

@@ -14,16 +14,21 @@ internal sealed class InstalledRegion(ProductionOptions options) : IAsyncDisposa
     private const string Region = "eu";
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("federation-bench-").FullName;
     private readonly Started _started = new();
     private readonly List<ServerProcess> _servers = [];
 
     public IEnumerable<int> Pids => _servers.Select(static server => server.Pid);
 
+    /// <summary>It is deleted in the end.</summary>
+    public string Folder { get; } = Directory.CreateTempSubdirectory("federation-bench-").FullName;
+
+    public IEnumerable<Uri> MetricsAddresses =>
+        Enumerable.Range(1, Machines).Select(machine => new Uri($"http://127.0.0.{machine}:{9464 + options.PortOffset}/metrics"));
+
     /// <summary>The folder with the first machine's certificate, its key and the authority.</summary>
     public string Certificates => Path.Combine(Files, Region);
 
-    private string Files => Path.Combine(_folder, "machines");
+    private string Files => Path.Combine(Folder, "machines");
 
     private string Authority => Path.Combine(Files, "authority.pem");
 
@@ -59,7 +64,7 @@ internal sealed class InstalledRegion(ProductionOptions options) : IAsyncDisposa
     public async ValueTask DisposeAsync()
     {
         await _started.DisposeAsync().ConfigureAwait(false);
-        Directory.Delete(_folder, recursive: true);
+        Directory.Delete(Folder, recursive: true);
     }
 
     private async Task UntilHealthyAsync()
@@ -86,7 +91,7 @@ internal sealed class InstalledRegion(ProductionOptions options) : IAsyncDisposa
 
     private Task<string> FedAsync(string command)
     {
-        var start = CommandOf("Federation.Cli", command, _folder);
+        var start = CommandOf("Federation.Cli", command, Folder);
         start.Environment["FED_URL"] = $"https://127.0.0.1:{8443 + options.PortOffset}";
         start.Environment["FED_TOKEN_FILE"] = Path.Combine(Files, "operator.token");
         start.Environment["FED_AUTHORITY"] = Authority;

@@ -30,13 +30,15 @@ internal sealed record ProductionOptions
     public string Peers { get; init; } = Path.Combine("..", "shared", "peers");
 
     /// <summary>Throws <see cref="ArgumentException"/> with the reason if it cannot read an option.</summary>
-    public static ProductionOptions Parse(string[] arguments)
+    /// <param name="refused">The options that the command does not have.</param>
+    public static ProductionOptions Parse(string[] arguments, params string[] refused)
     {
         var options = new ProductionOptions();
         foreach (var (name, value) in OptionPairs.Read(arguments))
         {
             options = name switch
             {
+                _ when refused.Contains(name) => throw new ArgumentException($"{name} is an option only of production"),
                 "--loads" => options with { Loads = [.. value.Split(',').Select(Load)] },
                 "--program" when File.Exists(value) => options with { Program = Path.GetFullPath(value) },
                 "--program" => throw new ArgumentException($"--program: there is no file {value}"),

@@ -1,6 +1,7 @@
 using Broker.Core.Metadata;
 using Broker.Node;
 using Protocol.Transport;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Unit.Metadata;
@@ -33,6 +34,28 @@ public class ReplicatedTopicTests
                 cluster.Nodes[leader].Metadata.Image.Find("t")!.Partitions[0].InSync.Count == 3,
             "a replica is not back in the ISR");
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(Enumerable.Range(0, 150), Sequences(node)));
+    }
+
+    /// <summary>Messages cost more than their bytes. The high watermark travels with the next records.</summary>
+    [Fact]
+    public async Task An_append_takes_one_request_of_each_follower()
+    {
+        const int Appends = 100;
+
+        // Idle followers must add no requests, however slow the machine is.
+        await using var cluster = new BrokerCluster(3) { MaxLagMs = 600_000, Properties = { ["replica.fetch.wait.max.ms"] = "300000" } };
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.Nodes[1].Metadata.ExecuteAsync(
+            new ClusterCommand.CreateTopics([Ledgers.Topic("t", 1, ("retention.ms", "-1")) with { ReplicationFactor = 3 }], false, 7));
+        await using var producer = new ClusterProducer(cluster.Controllers.Select(c => c.Port), "t", producerId: 5);
+        long Fetches() => cluster.Nodes.Values.Sum(static node => node.Metrics.RequestsOf(ApiKey.Fetch));
+
+        await SendAsync(producer, 10);
+        var before = Fetches();
+        await SendAsync(producer, Appends);
+
+        // The answers at both ends may not be counted yet.
+        Assert.Equal(2, Math.Round((double)(Fetches() - before) / Appends));
     }
 
     [Fact]

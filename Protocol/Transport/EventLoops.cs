@@ -19,20 +19,21 @@ public sealed class EventLoops : IDisposable
     {
     }
 
-    internal EventLoops(int threads, SocketPlatform platform, TimeProvider? time = null)
+    internal EventLoops(int threads, SocketPlatform platform, TimeProvider? time = null, string name = "transport")
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(threads, 1);
-        _loops = [.. Enumerable.Range(0, threads).Select(i => new Loops.EventLoop(platform, $"transport-{i}", time))];
+        _loops = [.. Enumerable.Range(0, threads).Select(i => new Loops.EventLoop(platform, $"{name}-{i}", time))];
     }
 
     /// <summary>The loops of the process: by default, one for each processor. Started when first asked for, never stopped.</summary>
     public static EventLoops Shared => SharedLoops.Value;
 
-    /// <summary>True on a thread of these or any other loops: code that may block has no business here.</summary>
-    public static bool IsLoopThread => Loops.EventLoop.Current is not null;
-
     /// <summary>How many threads there are.</summary>
     public int Count => _loops.Length;
+
+    /// <summary>A loop that nobody shares, so its owner may wait for the disk on it.</summary>
+    /// <param name="name">The name of its thread.</param>
+    public static EventLoops CreateOwn(string name) => new(1, SocketPlatform.Native, name: name);
 
     /// <summary>Stops the threads, once their servers and clients have been disposed.</summary>
     public void Dispose()

@@ -73,7 +73,9 @@ public sealed class FrameClient : IAsyncDisposable
     /// </summary>
     public static async Task<FrameClient> ConnectAsync(string host, int port, FrameClientOptions options, CancellationToken cancel = default)
     {
-        var loop = EventLoop.Current ?? (options.Loops ?? EventLoops.Shared).Next();
+        var loop = EventLoop.Current is { } current && options.Loops?.Has(current) != false
+            ? current
+            : (options.Loops ?? EventLoops.Shared).Next();
         var addresses = await HostNames.FindAsync(host, cancel).ConfigureAwait(false);
         var (connection, localPort) = await HostNames.TryEachAsync(addresses, OpenAsync, cancel).ConfigureAwait(false);
         var client = new FrameClient(connection, options.ClientId) { LocalPort = localPort, Names = options.Names };

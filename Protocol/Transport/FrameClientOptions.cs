@@ -25,6 +25,6 @@ public sealed record FrameClientOptions
     /// <summary>How long an answer to <see cref="FrameClient.ForwardAsync"/> may keep the server's files open.</summary>
     internal TimeSpan MaxFileHold { get; init; } = TimeSpan.FromMilliseconds(Kernel.Limits.MaxFileHoldMs);
 
-    /// <summary>The threads on which the connection may live; null: those that the process shares. A client opened on a loop's thread always stays on that one.</summary>
+    /// <summary>The threads on which the connection may live; null: the caller's loop, or one of those that the process shares.</summary>
     public EventLoops? Loops { get; init; }
 }

@@ -23,12 +23,13 @@ internal sealed class JournalQueue(Journal journal, FlushQueue threads) : IFlush
     private byte[]? _buffer;
     private bool _isRunning;
 
-    public void Enqueue(IJournaledLog log)
+    /// <param name="startsRound">If false, the caller adds further logs, and then calls <see cref="FlushWaiting"/>.</param>
+    public void Enqueue(IJournaledLog log, bool startsRound)
     {
         lock (_lock)
         {
             _waiting.Enqueue(log);
-            if (_isRunning)
+            if (_isRunning || !startsRound)
             {
                 return;
             }
@@ -37,6 +38,22 @@ internal sealed class JournalQueue(Journal journal, FlushQueue threads) : IFlush
         }
 
         threads.Enqueue(this);
+    }
+
+    /// <summary>Runs a round on the caller's thread, unless one is running, after which the next one starts by itself.</summary>
+    public void FlushWaiting()
+    {
+        lock (_lock)
+        {
+            if (_isRunning || _waiting.Count == 0)
+            {
+                return;
+            }
+
+            _isRunning = true;
+        }
+
+        Flush();
     }
 
     /// <summary>Runs one round.</summary>

@@ -365,8 +365,13 @@ public sealed partial class Partition : IFlushable
     internal FetchPosition? NextFetch() => Following.NextFetch();
 
     internal AppendOutcome AppendFetched(
-        ReadOnlyMemory<byte> batches, int leaderEpoch, long fetchOffset, long leaderHighWatermark, long leaderLogStart, ICommitWaiter? waiter = null, int tag = 0) =>
-        Following.AppendFetched(batches, leaderEpoch, fetchOffset, leaderHighWatermark, leaderLogStart, waiter, tag);
+        ReadOnlyMemory<byte> batches, int leaderEpoch, long fetchOffset, long leaderHighWatermark, long leaderLogStart,
+        ICommitWaiter? waiter = null, int tag = 0)
+    {
+        var outcome = Following.AppendFetched(batches, leaderEpoch, fetchOffset, leaderHighWatermark, leaderLogStart, waiter, tag);
+        Following.WriteJournal();
+        return outcome;
+    }
 
     internal ErrorCode CutTo(int leaderEpoch, int divergingEpoch, long divergingEnd) => Following.CutTo(leaderEpoch, divergingEpoch, divergingEnd);
 
@@ -405,6 +410,9 @@ public sealed partial class Partition : IFlushable
     internal void UnloadIdle() => Log.UnloadIdle();
 
     internal bool WantsCheckpoint(long nowMs, long manyBytes, TimeSpan interval) => Log.WantsCheckpoint(nowMs, manyBytes, interval);
+
+    /// <inheritdoc cref="PartitionLog.HasNewEpochs"/>
+    internal bool HasNewEpochs => Log.HasNewEpochs;
 
     internal void NoteRecoveryPoint() => Log.NoteRecoveryPoint();
 

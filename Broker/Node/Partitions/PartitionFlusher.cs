@@ -68,11 +68,12 @@ internal sealed class PartitionFlusher(Partition partition) : PartitionPart(part
     }
 
     /// <summary>Lets another thread commit the new bytes: through the journal if they are few, or else by a sync of the log.</summary>
-    public void Enqueue()
+    /// <param name="startsRound">See <see cref="Journaling.JournalQueue.Enqueue"/>.</param>
+    public void Enqueue(bool startsRound = true)
     {
         if (Partition.Journaling.IsSuitable)
         {
-            Services.Journal.Queue.Enqueue(Partition.Journaling);
+            Services.Journal.Queue.Enqueue(Partition.Journaling, startsRound);
         }
         else
         {

@@ -22,9 +22,6 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
     /// <summary>Whether this replica does not follow, because the leader lacks some of its committed records. It may have their only copy.</summary>
     public bool HasDiverged => Replication.Role == ReplicaRole.Follower && _divergedInEpoch == Replication.AssignedEpoch;
 
-    /// <summary>Whether the next fetch and its append need not open, create, read or sync the log.</summary>
-    public bool IsSteady => Log.Current is { SizeBytes: > 0, Active.Index.IsLoaded: true } && !HasUnsyncedEnd;
-
     private bool HasUnsyncedEnd
     {
         get
@@ -68,7 +65,10 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
         }
     }
 
-    /// <summary>Does what the leader's answer to a fetch asks for: appends, truncates, or continues at a later offset. After an error, the caller pauses and fetches again.</summary>
+    /// <summary>
+    /// Does what the leader's answer to a fetch asks for: appends, truncates, or continues at a later offset. After an error, the caller
+    /// pauses and fetches again. After the last partition of a response, it must call <see cref="WriteJournal"/>.
+    /// </summary>
     /// <param name="callsWaiter">Whether the waiter is called, once all records are on disk.</param>
     public ErrorCode Take(in FetchPosition asked, FetchResponse.FetchableTopicResponse.PartitionData answer, ICommitWaiter? waiter, out bool callsWaiter)
     {
@@ -86,7 +86,13 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
         return error;
     }
 
-    /// <summary>Appends the records that the leader of this epoch sent, at the leader's offsets. Does nothing if this broker follows another leader now.</summary>
+    /// <summary>Commits the small appends of all partitions with one sync, on this thread if no other one writes the journal.</summary>
+    public void WriteJournal() => Services.Journal.Queue.FlushWaiting();
+
+    /// <summary>
+    /// Appends the records that the leader of this epoch sent, at the leader's offsets. Does nothing if this broker follows another leader
+    /// now. A small append waits for <see cref="WriteJournal"/>.
+    /// </summary>
     /// <param name="batches">Whole batches from the leader's log; the last one may be incomplete.</param>
     /// <param name="fetchOffset">The offset in the fetch request. The leader has no records between it and the first batch.</param>
     /// <param name="waiter">Called once all records are on disk, unless the outcome is an error.</param>
@@ -141,7 +147,12 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
             outcome = refusal ?? new AppendOutcome(ErrorCode.None, log.NextOffset, LogStartOffset: Log.StartOffset);
         }
 
-        Commits.Complete(after);
+        if (after.MustEnqueue)
+        {
+            Partition.Flusher.Enqueue(startsRound: false);
+        }
+
+        Commits.Complete(after with { MustEnqueue = false });
         return outcome;
     }
 

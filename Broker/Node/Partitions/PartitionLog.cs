@@ -317,6 +317,9 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
             || Math.Abs(nowMs - Volatile.Read(ref _uncheckpointedSinceMs)) >= interval.TotalMilliseconds * (0.5 + Share);
     }
 
+    /// <summary>Whether the next checkpoint writes the leader epochs. Without the lock, this is only a hint.</summary>
+    public bool HasNewEpochs => _epochsChanged;
+
     /// <summary>What the next checkpoint must write; null if there is nothing. Takes the lock.</summary>
     public TakenCheckpoint? TakeCheckpoint(bool isClosing)
     {

@@ -154,18 +154,26 @@ internal sealed partial class ReplicaFetcher
             throw new IOException($"the fetch session ended: {(ErrorCode)response.ErrorCode}");
         }
 
-        await LeaveLoopIf(!IsQuickToStore(response));
         var synced = new SyncCount();
-        foreach (var topic in response.Responses)
+        Partition? last = null;
+        try
         {
-            foreach (var partition in topic.Partitions)
+            foreach (var topic in response.Responses)
             {
-                if (_followed.TryGetValue((topic.TopicId, partition.PartitionIndex), out var followed) && followed.Asked is { } asked &&
-                    followed.AskedIn <= request)
+                foreach (var partition in topic.Partitions)
                 {
-                    Take(followed, asked, partition, synced);
+                    if (_followed.TryGetValue((topic.TopicId, partition.PartitionIndex), out var followed) && followed.Asked is { } asked &&
+                        followed.AskedIn <= request)
+                    {
+                        last = followed.Partition;
+                        Take(followed, asked, partition, synced);
+                    }
                 }
             }
+        }
+        finally
+        {
+            last?.Following.WriteJournal();
         }
 
         await synced.WaitAsync().ConfigureAwait(false);

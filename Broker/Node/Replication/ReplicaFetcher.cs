@@ -33,6 +33,8 @@ internal sealed record FetcherSettings(int NodeId, Func<long> BrokerEpoch, Func<
 /// Copies partitions that one other broker leads, over one connection and one fetch session. It sends the next request when every
 /// record of the last response is on this broker's disk: the new fetch offsets tell the leader so. Any thread may add and remove partitions. Then the fetcher
 /// sends a request with the change at once, even if the leader still holds the last one.
+/// <para>One thread of its own receives a response, appends it, writes the journal and sends the next request. It has nothing else to do
+/// meanwhile, and waking another thread would cost more than a small append.</para>
 /// </summary>
 internal sealed partial class ReplicaFetcher : IAsyncDisposable
 {
@@ -46,6 +48,7 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     private readonly int _source;
     private readonly FetcherSettings _settings;
     private readonly CancellationTokenSource _stopping = new();
+    private readonly EventLoops _thread = EventLoops.CreateOwn("fetcher");
     private readonly Lock _lock = new();
     private readonly Task _running;
     private List<(Partition Partition, bool IsFollowed)> _changes = [];
@@ -93,7 +96,8 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await _running.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        _thread.Dispose();
         _stopping.Dispose();
     }
 
@@ -193,7 +197,8 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
         var endPoint = _settings.FindBroker(_source) ?? throw new IOException($"broker {_source} has no address");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         limit.CancelAfter(_settings.AnswerWithin);
-        var options = new FrameClientOptions { ClientId = $"broker-{_settings.NodeId}-fetcher", InlineContinuations = true };
+        var clientId = $"broker-{_settings.NodeId}-fetcher";
+        var options = new FrameClientOptions { ClientId = clientId, InlineContinuations = true, Loops = _thread };
         return await FrameClient.ConnectAsync(endPoint.Host, endPoint.Port, options, limit.Token).ConfigureAwait(false);
     }
 
@@ -218,7 +223,6 @@ internal sealed partial class ReplicaFetcher : IAsyncDisposable
             if (_followed.Values.Any(static followed => !followed.IsPaused))
             {
                 Enter(Step.PreparesRequest);
-                await LeaveLoopIf(!IsQuickToAsk());
                 pending.Enqueue((++_requests, client.CallAsync<FetchRequest, FetchResponse>(NextRequest(), Version, end.Token).AsTask()));
             }
             else if (pending.Count == 0)

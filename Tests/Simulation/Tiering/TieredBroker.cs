@@ -160,6 +160,10 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
         PartitionFetch.Read(read, ref budget, MessageBytes.FetchVersion);
         using var frame = FetchAnswer.Write(MessageBytes.FetchVersion, 0, ErrorCode.None, 0, [read], readCommitted: false);
         var answer = MessageBytes.ReadFetchResponse(frame.ToArray()).Responses[0].Partitions[0];
-        Change(() => Partition.Following.Take(asked, answer, waiter: null, out _));
+        Change(() =>
+        {
+            Partition.Following.Take(asked, answer, waiter: null, out _);
+            Partition.Following.WriteJournal();
+        });
     }
 }

@@ -17,6 +17,9 @@ internal static class NetworkHooks
     [Hook(typeof(EventLoops), "get_Shared")]
     public static EventLoops SharedLoops() => Scheduler.Current.Process.Loops ??= new(1, new VirtualSockets());
 
+    [Hook(typeof(EventLoops), nameof(EventLoops.CreateOwn))]
+    public static EventLoops OwnLoop(string name) => new(1, new VirtualSockets());
+
     [Hook(typeof(EventLoop), "Run")]
     public static void RunLoop(EventLoop loop) => ((LoopDriver)loop.Poller).Drive(loop);
 

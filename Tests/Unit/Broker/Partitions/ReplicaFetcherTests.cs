@@ -186,10 +186,10 @@ public sealed class ReplicaFetcherTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task No_event_loop_waits_for_the_syncs_of_a_new_log_or_a_truncation()
+    public async Task No_shared_event_loop_waits_for_the_syncs_of_a_new_log_or_a_truncation()
     {
         var onLoop = new ConcurrentBag<bool>();
-        _disk.OnSync = _ => onLoop.Add(EventLoops.IsLoopThread);
+        _disk.OnSync = _ => onLoop.Add(Thread.CurrentThread.Name?.StartsWith("transport", StringComparison.Ordinal) == true);
         _fetcher.Add(_topic.Find(0)!);
         (await NextAsync()).Answer(0, ErrorCode.None, PartitionWorld.Batch(leaderEpoch: 0));
         var second = await NextAsync();
@@ -198,6 +198,24 @@ public sealed class ReplicaFetcherTests : IAsyncDisposable
         await NextAsync();
         Assert.Equal(0, _topic.Find(0)!.LogEndOffset);
         Assert.Equal([false], onLoop.Distinct());
+    }
+
+    [Fact]
+    public async Task A_small_append_takes_one_sync_and_wakes_no_thread_of_the_journal()
+    {
+        _fetcher.Add(_topic.Find(0)!);
+        var first = await NextAsync();
+        first.Answer(0, ErrorCode.None, PartitionWorld.Batch(leaderEpoch: 0));
+
+        // The first append syncs the new segment, and the second one creates the journal.
+        (await NextAsync()).Answer(0, ErrorCode.None, PartitionWorld.Batch(baseOffset: 1, leaderEpoch: 0));
+        var third = await NextAsync();
+        var threads = new ConcurrentQueue<string?>();
+        _disk.OnSync = _ => threads.Enqueue(Thread.CurrentThread.Name);
+        third.Answer(0, ErrorCode.None, PartitionWorld.Batch(baseOffset: 2, leaderEpoch: 0));
+        await NextAsync();
+        Assert.Equal(3, _topic.Find(0)!.LogEndOffset);
+        Assert.DoesNotContain("journal", Assert.Single(threads) ?? "", StringComparison.Ordinal);
     }
 
     public async ValueTask DisposeAsync()

@@ -49,7 +49,7 @@ internal sealed class StallingStorage : IStorage
         DiskReads.ThrowIfForbidden();
         if (_resumed is { Task.IsCompleted: false } resumed && path.Contains("slow.", StringComparison.Ordinal))
         {
-            HasBlockedSharedThread |= EventLoops.IsLoopThread || Thread.CurrentThread.IsThreadPoolThread;
+            HasBlockedSharedThread |= Protocol.Transport.Loops.EventLoop.Current is not null || Thread.CurrentThread.IsThreadPoolThread;
             _reached.TrySetResult();
             resumed.Task.Wait();
         }

@@ -273,7 +273,7 @@ public class FrameClientTests
         {
             var number = Frames.Number(frame.Bytes.Span);
             frame.Dispose();
-            Assert.True(EventLoops.IsLoopThread);
+            Assert.NotNull(Protocol.Transport.Loops.EventLoop.Current);
             threads.Add(Environment.CurrentManagedThreadId);
             client ??= await FrameClient.ConnectAsync("127.0.0.1", upstream.Server.EndPoint.Port, "test", closed);
             threads.Add(Environment.CurrentManagedThreadId);

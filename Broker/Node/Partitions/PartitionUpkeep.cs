@@ -27,7 +27,10 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
     /// <summary>A log with fewer new bytes gets a checkpoint about this long after the first of them. Kafka writes all checkpoints at this interval.</summary>
     private static readonly TimeSpan CheckpointInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>If more logs than this need a checkpoint in one round, one sync of the whole file system replaces the syncs of each log.</summary>
+    /// <summary>
+    /// If more logs than this have new leader epochs in one round, one sync of the whole file system replaces the syncs of their files.
+    /// It writes what all logs have appended, and producers wait for the disk meanwhile.
+    /// </summary>
     private const int MaxSingleSyncs = 32;
 
     private readonly Lock _running = new();
@@ -162,7 +165,7 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
 
     private void Checkpoint()
     {
-        var isEachDurable = _due.Count <= MaxSingleSyncs;
+        var isEachDurable = _due.Count(static partition => partition.HasNewEpochs) <= MaxSingleSyncs;
         foreach (var partition in _due)
         {
             partition.Checkpoint(isEachDurable, isClosing: false);

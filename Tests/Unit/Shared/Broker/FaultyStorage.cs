@@ -263,8 +263,12 @@ public sealed class FaultyStorage : IStorage
         }
     }
 
+    /// <summary>How often the whole file system was synced.</summary>
+    public int WholeSyncs { get; private set; }
+
     public void SyncAll(string path)
     {
+        WholeSyncs++;
         OnSync?.Invoke(path);
         lock (_lock)
         {

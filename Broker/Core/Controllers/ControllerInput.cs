@@ -23,6 +23,9 @@ public abstract record ControllerInput
     /// <summary>A connection that has carried heartbeats has closed.</summary>
     public sealed record Disconnected(int NodeId, object Connection) : ControllerInput;
 
+    /// <summary>A <see cref="ControllerEffect.Probe"/> got no connection.</summary>
+    public sealed record Unreachable(int NodeId, long BrokerEpoch) : ControllerInput;
+
     /// <summary>The command of a <see cref="ControllerEffect.Decide"/> was committed, or has failed.</summary>
     public sealed record Decided(ClusterCommand Command) : ControllerInput;
 }
@@ -35,6 +38,9 @@ public abstract record ControllerEffect
 
     /// <summary>Send <see cref="ControllerInput.Disconnected"/> when the connection closes.</summary>
     public sealed record Watch(int NodeId, object Connection) : ControllerEffect;
+
+    /// <summary>Open a TCP connection to the broker. Send <see cref="ControllerInput.Unreachable"/> if that fails.</summary>
+    public sealed record Probe(int NodeId, long BrokerEpoch) : ControllerEffect;
 
     /// <summary>Answer the heartbeat.</summary>
     public sealed record Answer(BrokerHeartbeatResponse Response) : ControllerEffect;

@@ -17,14 +17,11 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
     /// <summary>The time between two <see cref="ControllerInput.Tick"/>s.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The connection of a killed process breaks at once. The broker gets this long to reconnect, in case it was a brief network fault.</summary>
-    private static readonly TimeSpan GraceAfterDisconnect = TimeSpan.FromMilliseconds(300);
-
     /// <summary>
-    /// The time that a former controller has for its first heartbeat. It has usually failed, because that is why there is a new controller. If it is alive, its heartbeat
-    /// comes well within this time, because brokers send one as soon as they learn of a new controller.
+    /// A broker has probably failed if its connection has closed, or if it was the controller until now. Otherwise its next heartbeat
+    /// usually comes within this time, and no probe is needed.
     /// </summary>
-    private static readonly TimeSpan GraceOfFormerController = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan ProbeAfter = TimeSpan.FromMilliseconds(300);
 
     private readonly Dictionary<int, LastHeartbeat> _heartbeats = [];
     private readonly SortedDictionary<int, BrokerLogs> _logs = [];
@@ -32,7 +29,7 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
     // The registrations for which a change is under way.
     private readonly HashSet<(int NodeId, long BrokerEpoch)> _changing = [];
     private readonly FormerControllers _former = new(sessionTimeout);
-    private BrokerSessions _sessions = new(sessionTimeout, GraceAfterDisconnect);
+    private BrokerSessions _sessions = new(sessionTimeout, ProbeAfter);
     private bool _leads;
     private bool _isFinalizing;
     private Instant _balancedAt;
@@ -53,6 +50,9 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
                 break;
             case ControllerInput.Disconnected closed when _heartbeats.GetValueOrDefault(closed.NodeId) is { } last && last.Connection.Equals(closed.Connection):
                 _sessions.Disconnected(closed.NodeId, last.BrokerEpoch, now.Monotonic);
+                break;
+            case ControllerInput.Unreachable gone:
+                _sessions.Unreachable(gone.NodeId, gone.BrokerEpoch, now.Monotonic);
                 break;
             case ControllerInput.Decided { Command: ClusterCommand.ChangeBroker change }:
                 _changing.Remove((change.NodeId, change.BrokerEpoch));
@@ -139,7 +139,7 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
         if (tick.IsLeader != _leads)
         {
             // A new controller has received no heartbeat yet, so every broker gets a full session.
-            (_leads, _sessions, _balancedAt) = (tick.IsLeader, new BrokerSessions(sessionTimeout, GraceAfterDisconnect), now);
+            (_leads, _sessions, _balancedAt) = (tick.IsLeader, new BrokerSessions(sessionTimeout, ProbeAfter), now);
             _heartbeats.Clear();
             _changing.Clear();
         }
@@ -151,7 +151,12 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
 
         foreach (var broker in brokers.Values.Where(static broker => !broker.IsFenced))
         {
-            _sessions.Expect(broker.NodeId, broker.BrokerEpoch, now, _former.Contains(broker.NodeId) ? GraceOfFormerController : null);
+            _sessions.Expect(broker.NodeId, broker.BrokerEpoch, now, isSuspect: _former.Contains(broker.NodeId));
+        }
+
+        foreach (var (nodeId, epoch) in _sessions.TakeProbes(now))
+        {
+            outbox.Add(new ControllerEffect.Probe(nodeId, epoch));
         }
 
         foreach (var (nodeId, epoch) in _sessions.Check(now, Interval))

@@ -7,10 +7,11 @@ namespace Broker.Core.Metadata;
 /// its lock; all calls are fast, so they do not delay heartbeats.
 /// </summary>
 /// <param name="timeout">broker.session.timeout.ms: the controller fences a broker that sends no heartbeat for this long.</param>
-/// <param name="graceAfterDisconnect">
-/// How long a broker may take to reconnect after its connection broke. This detects a killed process much sooner than the session timeout.
+/// <param name="probeAfter">
+/// How long a broker that has probably failed may be silent before the controller tries to connect to it. The kernel accepts connections
+/// for a process however slow it is. So a killed process is found much sooner than the session ends, and a slow one keeps its session.
 /// </param>
-internal sealed class BrokerSessions(TimeSpan timeout, TimeSpan graceAfterDisconnect)
+internal sealed class BrokerSessions(TimeSpan timeout, TimeSpan probeAfter)
 {
     private readonly Dictionary<int, Session> _sessions = [];
     private Instant? _lastCheck;
@@ -27,9 +28,27 @@ internal sealed class BrokerSessions(TimeSpan timeout, TimeSpan graceAfterDiscon
     /// <summary>The connection that carried the broker's heartbeats for this epoch has closed.</summary>
     public void Disconnected(int nodeId, long brokerEpoch, Instant now)
     {
-        if (_sessions.GetValueOrDefault(nodeId) is { } session && session.BrokerEpoch == brokerEpoch && now + graceAfterDisconnect < session.Ends)
+        if (_sessions.GetValueOrDefault(nodeId) is { } session && session.BrokerEpoch == brokerEpoch)
         {
-            _sessions[nodeId] = session with { Ends = now + graceAfterDisconnect };
+            _sessions[nodeId] = session with { ProbeAt = now + probeAfter };
+        }
+    }
+
+    /// <summary>The brokers to which the controller must try to connect now. Each is returned once.</summary>
+    public IReadOnlyList<(int NodeId, long BrokerEpoch)> TakeProbes(Instant now)
+    {
+        var due = _sessions.Where(s => s.Value.ProbeAt is { } at && now >= at).ToList();
+        due.ForEach(s => _sessions[s.Key] = s.Value with { ProbeAt = null, IsProbed = true });
+        return due.ConvertAll(static s => (s.Key, s.Value.BrokerEpoch));
+    }
+
+    /// <summary>No process accepts connections at the broker's address. Ends its session, unless a heartbeat has come since.</summary>
+    public void Unreachable(int nodeId, long brokerEpoch, Instant now)
+    {
+        if (_sessions.GetValueOrDefault(nodeId) is { IsProbed: true } session && session.BrokerEpoch == brokerEpoch && now < session.Ends)
+        {
+            // A pause of the controller does not extend it any more.
+            _sessions[nodeId] = session with { Ends = now, Extended = timeout };
         }
     }
 
@@ -37,12 +56,12 @@ internal sealed class BrokerSessions(TimeSpan timeout, TimeSpan graceAfterDiscon
     public bool IsAlive(int nodeId, Instant now) => _sessions.GetValueOrDefault(nodeId) is { } session && now <= session.Ends;
 
     /// <summary>Starts a session for an unfenced broker, which must now send heartbeats. A session that exists already stays as it is.</summary>
-    /// <param name="within">The time limit for the first heartbeat; null: the session timeout.</param>
-    public void Expect(int nodeId, long brokerEpoch, Instant now, TimeSpan? within = null)
+    /// <param name="isSuspect">Whether the broker has probably failed.</param>
+    public void Expect(int nodeId, long brokerEpoch, Instant now, bool isSuspect = false)
     {
         if (_sessions.GetValueOrDefault(nodeId) is not { } session || session.BrokerEpoch < brokerEpoch)
         {
-            _sessions[nodeId] = new Session(brokerEpoch, now + (within ?? timeout));
+            _sessions[nodeId] = new Session(brokerEpoch, now + timeout) { ProbeAt = isSuspect ? now + probeAfter : null };
         }
     }
 
@@ -79,5 +98,10 @@ internal sealed class BrokerSessions(TimeSpan timeout, TimeSpan graceAfterDiscon
     {
         /// <summary>For how long the session was extended since the last heartbeat.</summary>
         public TimeSpan Extended { get; init; }
+
+        public Instant? ProbeAt { get; init; }
+
+        /// <summary>Whether a probe has begun since the last heartbeat.</summary>
+        public bool IsProbed { get; init; }
     }
 }

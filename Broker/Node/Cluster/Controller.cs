@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Broker.Core.Controllers;
 using Broker.Core.Metadata;
 using Consensus;
@@ -5,6 +6,7 @@ using Hosting;
 using Hosting.Ledgers;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -16,6 +18,9 @@ namespace Broker.Node.Cluster;
 /// </summary>
 internal sealed partial class Controller : IDisposable
 {
+    /// <summary>A machine that is switched off or cut off does not refuse a connection.</summary>
+    private static readonly TimeSpan ProbeLimit = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _gate = new();
     private readonly LedgerHost<ClusterCommand, ClusterRecord, ClusterReply, ClusterImage> _host;
     private readonly QuorumMetadataStore _store;
@@ -124,9 +129,31 @@ internal sealed partial class Controller : IDisposable
             {
                 closed.UnsafeRegister(_ => Step(new ControllerInput.Disconnected(watch.NodeId, watch.Connection)), null);
             }
+            else if (effect is ControllerEffect.Probe probe)
+            {
+                _ = ProbeAsync(probe);
+            }
         }
 
         return outbox.Effects;
+    }
+
+    private async Task ProbeAsync(ControllerEffect.Probe probe)
+    {
+        if (_store.Image.Brokers.GetValueOrDefault(probe.NodeId)?.EndPointFor(null) is not { } address)
+        {
+            return;
+        }
+
+        using var late = new CancellationTokenSource(ProbeLimit, _clock.Provider);
+        try
+        {
+            using var socket = await HostNames.ConnectAsync(address.Host, address.Port, late.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            Step(new ControllerInput.Unreachable(probe.NodeId, probe.BrokerEpoch));
+        }
     }
 
     private async void Decide(ClusterCommand command)

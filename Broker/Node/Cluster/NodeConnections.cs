@@ -96,7 +96,7 @@ internal sealed class NodeConnections(string clientId, Func<int, NodeAddress?> f
             ObjectDisposedException.ThrowIf(_isClosed, this);
             if (!_connections.TryGetValue((nodeId, use), out var connection) || !connection.IsUsable)
             {
-                _connections[(nodeId, use)] = connection = new Connection(ConnectAsync(nodeId));
+                _connections[(nodeId, use)] = connection = new Connection(ConnectAsync(nodeId, use));
             }
 
             connection.Calls++;
@@ -120,7 +120,7 @@ internal sealed class NodeConnections(string clientId, Func<int, NodeAddress?> f
         await (await connection.Opening.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
     }
 
-    private async Task<FrameClient> ConnectAsync(int nodeId)
+    private async Task<FrameClient> ConnectAsync(int nodeId, ConnectionUse use)
     {
         // The caller holds the lock, so continue on another thread.
         await Task.Yield();
@@ -132,7 +132,13 @@ internal sealed class NodeConnections(string clientId, Func<int, NodeAddress?> f
         using var limit = new CancellationTokenSource(ConnectTimeout);
         try
         {
-            var options = new FrameClientOptions { ClientId = clientId, Access = access ?? BrokerAccess.OfProcess };
+            // A thread of its own waits for the answer to a heartbeat, which then need not wait behind the work of the thread pool.
+            var options = new FrameClientOptions
+            {
+                ClientId = clientId,
+                Access = access ?? BrokerAccess.OfProcess,
+                InlineContinuations = use == ConnectionUse.Heartbeats,
+            };
             return await FrameClient.ConnectAsync(address.Host, address.Port, options, limit.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or IOException)

@@ -14,6 +14,8 @@ namespace Tests.Simulation.Cluster;
 /// </summary>
 internal class SimulatedController(ClusterSimulation world)
 {
+    private const int ProbeLimitMs = 500;
+
     private readonly ClusterLedger _ledger = new();
     private readonly ControllerMachine _machine = new(TimeSpan.FromMilliseconds(world.Times.SessionMs));
     private long _isBackAtMs;
@@ -112,6 +114,20 @@ internal class SimulatedController(ClusterSimulation world)
                 }
 
                 Step(machine, new ControllerInput.Decided(decide.Command));
+            });
+        }
+
+        foreach (var probe in outbox.Effects.OfType<ControllerEffect.Probe>())
+        {
+            // A machine without power does not answer, and neither does one that is cut off.
+            var isReached = false;
+            world.Send(ClusterSimulation.Controllers, probe.NodeId, () => isReached = world.Brokers[probe.NodeId].IsUp);
+            world.After(ProbeLimitMs, () =>
+            {
+                if (!isReached)
+                {
+                    Step(machine, new ControllerInput.Unreachable(probe.NodeId, probe.BrokerEpoch));
+                }
             });
         }
 

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Broker.Core.Metadata;
 using Broker.Node.Cluster;
 using Hosting;
@@ -62,6 +64,39 @@ public sealed class ControllerTests
         Assert.True(controller.Hear(stopping, CancellationToken.None).ShouldShutDown);
     }
 
+    [Fact]
+    public async Task Of_two_brokers_whose_connections_close_only_the_one_without_a_process_is_fenced_early()
+    {
+        // Nobody accepts the connections, as in a process that gets no processor.
+        using var slow = new TcpListener(IPAddress.Loopback, 0);
+        using var dead = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        slow.Start();
+        dead.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        await using var metadata = new MetadataOnSlowDisk(commandTimeout: TimeSpan.FromMinutes(1));
+        var (store, time) = (metadata.Store, new FakeTimeProvider());
+        long[] epochs = [await StartBrokerAsync(store, 1, slow.LocalEndpoint), await StartBrokerAsync(store, 2, dead.LocalEndPoint)];
+        using var controller = new Controller(
+            metadata.Host, store, [new NodeAddress(0, "127.0.0.1", 1)], TimeSpan.FromDays(1), new Clock(time), NullLogger.Instance);
+        time.Advance(CheckInterval);
+        using var connection = new CancellationTokenSource();
+        controller.Hear(new BrokerHeartbeatRequest { BrokerId = 1, BrokerEpoch = epochs[0] }, connection.Token);
+        controller.Hear(new BrokerHeartbeatRequest { BrokerId = 2, BrokerEpoch = epochs[1] }, connection.Token);
+        await connection.CancelAsync();
+
+        // The clock stands still until the controller has closed its probe, so that the probe's time limit cannot end.
+        time.Advance(3 * CheckInterval);
+        using var probe = await slow.AcceptSocketAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(0, await probe.ReceiveAsync(new byte[1]).WaitAsync(TimeSpan.FromMinutes(1)));
+        await Wait.UntilAsync(
+            () =>
+            {
+                time.Advance(CheckInterval);
+                return store.Image.Brokers[2].IsFenced;
+            },
+            "the dead broker is not fenced");
+        Assert.False(store.Image.Brokers[1].IsFenced);
+    }
+
     /// <summary>A failure in the controller's timer would end the process.</summary>
     [Theory]
     [InlineData("9223372036854775807")]
@@ -77,10 +112,12 @@ public sealed class ControllerTests
     }
 
     /// <summary>Registers a broker and unfences it. Returns its epoch.</summary>
-    private static async Task<long> StartBrokerAsync(QuorumMetadataStore store, int nodeId)
+    private static async Task<long> StartBrokerAsync(QuorumMetadataStore store, int nodeId, EndPoint? address = null)
     {
+        var broker = Clusters.Registration(nodeId);
+        broker = address is IPEndPoint { Port: var port } ? broker with { EndPoints = [new("PLAINTEXT", "127.0.0.1", port)] } : broker;
         var registered = (ClusterReply.Registered)await store.ExecuteAsync(
-            new ClusterCommand.RegisterBroker(Clusters.Registration(nodeId), KeptRecords: true, IsOtherAlive: false));
+            new ClusterCommand.RegisterBroker(broker, KeptRecords: true, IsOtherAlive: false));
         await store.ExecuteAsync(new ClusterCommand.ChangeBroker(nodeId, registered.BrokerEpoch, BrokerChange.Unfence));
         return registered.BrokerEpoch;
     }

@@ -9,12 +9,19 @@ public class BrokerSessionsTests
 
     private readonly BrokerSessions _sessions = new(TimeSpan.FromSeconds(3), TimeSpan.FromMilliseconds(300));
 
+    private readonly HashSet<int> _listening = [];
+
     private static Instant At(int ms) => new(ms * TimeSpan.TicksPerMillisecond);
 
     private IEnumerable<int> CheckUntil(int fromMs, int untilMs)
     {
         for (var ms = fromMs; ms <= untilMs; ms += 100)
         {
+            foreach (var (id, epoch) in _sessions.TakeProbes(At(ms)).Where(probe => !_listening.Contains(probe.NodeId)))
+            {
+                _sessions.Unreachable(id, epoch, At(ms));
+            }
+
             foreach (var (id, _) in _sessions.Check(At(ms), Tick))
             {
                 yield return id;
@@ -83,10 +90,32 @@ public class BrokerSessionsTests
     [Fact]
     public void The_previous_controller_is_expected_sooner_than_the_others()
     {
-        _sessions.Expect(1, 5, At(0), TimeSpan.FromMilliseconds(800));
+        _sessions.Expect(1, 5, At(0), isSuspect: true);
         _sessions.Expect(2, 6, At(0));
-        Assert.Equal([1], CheckUntil(0, 900));
+        Assert.Equal([1], CheckUntil(0, 400));
         _sessions.Touch(1, 5, At(900));
-        Assert.Empty(CheckUntil(1000, 2900));
+        Assert.Empty(CheckUntil(500, 2900));
+    }
+
+    [Fact]
+    public void A_slow_broker_whose_port_is_open_keeps_its_whole_session()
+    {
+        _listening.UnionWith([1, 2]);
+        _sessions.Expect(1, 5, At(0), isSuspect: true);
+        _sessions.Touch(2, 6, At(0));
+        _sessions.Disconnected(2, 6, At(0));
+        Assert.Empty(CheckUntil(0, 3000));
+        Assert.Equal([1, 2], CheckUntil(3100, 3100));
+    }
+
+    [Fact]
+    public void A_probe_that_fails_after_a_heartbeat_ends_no_session()
+    {
+        _sessions.Expect(1, 5, At(0), isSuspect: true);
+        Assert.Equal([(1, 5L)], _sessions.TakeProbes(At(300)));
+        Assert.Empty(_sessions.TakeProbes(At(400)));
+        _sessions.Touch(1, 5, At(500));
+        _sessions.Unreachable(1, 5, At(800));
+        Assert.Empty(CheckUntil(800, 3500));
     }
 }

@@ -12,7 +12,7 @@ public class ControllerMachineTests
     private Now _now = Ledgers.Now;
 
     [Fact]
-    public void A_broker_whose_connection_has_closed_is_fenced_before_its_session_ends()
+    public void A_broker_whose_connection_and_port_have_closed_is_fenced_before_its_session_ends()
     {
         Tick();
         Hear(1, "first");
@@ -76,6 +76,11 @@ public class ControllerMachineTests
     {
         var outbox = new Outbox<ControllerEffect>();
         _machine.Step(input, _now, outbox);
+        foreach (var probe in outbox.Effects.OfType<ControllerEffect.Probe>())
+        {
+            Step(new ControllerInput.Unreachable(probe.NodeId, probe.BrokerEpoch));
+        }
+
         return [.. outbox.Effects.OfType<ControllerEffect.Decide>().Select(decide => decide.Command)];
     }
 }

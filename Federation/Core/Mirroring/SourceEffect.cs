@@ -26,6 +26,9 @@ public abstract record SourceEffect
     {
         /// <summary>It reads backlogs: beside the long poll, on another connection, and without a session.</summary>
         internal bool IsBacklog { get; init; }
+
+        /// <summary>The broker must answer at once, also without records.</summary>
+        internal bool IsPrompt { get; init; }
     }
 
     /// <summary>Ask a broker where a partition's log begins and ends; then <see cref="SourceInput.BoundsFound"/>.</summary>

@@ -20,7 +20,7 @@ public sealed partial class SourceMachine
             {
                 EndFetch(broker);
                 ForgetSession(broker);
-                broker.JoinedAt = now.Monotonic;
+                (broker.JoinedAt, broker.OwesPromptAnswer) = (now.Monotonic, true);
             }
 
             if (broker.FetchAttempt != 0 || broker.Assigned.Count == 0 || broker.RetryAt > now.Monotonic || _flow.Credits <= 0)
@@ -45,7 +45,10 @@ public sealed partial class SourceMachine
             broker.FetchedAt = now.Monotonic;
             broker.OwingSince ??= now.Monotonic;
             var maxBytes = (int)Math.Min(_flow.Credits, settings.MaxFetchBytes);
-            outbox.Add(new SourceEffect.Fetch(broker.Id, broker.FetchAttempt, isNew, set.DrainToImmutable(), forget, maxBytes));
+            outbox.Add(new SourceEffect.Fetch(broker.Id, broker.FetchAttempt, isNew, set.DrainToImmutable(), forget, maxBytes)
+            {
+                IsPrompt = broker.OwesPromptAnswer,
+            });
         }
     }
 
@@ -69,7 +72,7 @@ public sealed partial class SourceMachine
 
         EndFetch(broker);
         var wasSilent = broker.SilentSince(now.Monotonic, settings.UnreadablePatience) is not null;
-        broker.Failures = 0;
+        (broker.Failures, broker.OwesPromptAnswer) = (0, false);
         broker.FailingSince = null;
         NoteThrottle(broker, fetched, now);
 
@@ -311,8 +314,13 @@ public sealed partial class SourceMachine
     private TimeSpan FetchLimitAfter(int failures) =>
         Backoff.After(failures + 1, settings.FetchLimit, settings.MaxFetchLimit);
 
-    private Instant JoinAt(SourceBroker broker)
+    private Instant? JoinAt(SourceBroker broker)
     {
+        if (broker.OwesPromptAnswer)
+        {
+            return null;
+        }
+
         var patient = broker.FetchedAt + settings.JoinPatience;
         return broker.JoinedAt is { } joined && joined + settings.JoinPause > patient ? joined + settings.JoinPause : patient;
     }

@@ -158,6 +158,12 @@ internal sealed class SourceBroker(int id)
     /// <summary>A partition waits to join the session, which the fetch under way does not know of.</summary>
     public bool IsJoinDue { get; set; }
 
+    /// <summary>
+    /// It has not answered since a long poll was abandoned. The next fetch does not wait for records, and is not abandoned. Otherwise a
+    /// slow broker would never get to answer while topics are created, and would seem to be silent.
+    /// </summary>
+    public bool OwesPromptAnswer { get; set; }
+
     /// <summary>When a fetch was last abandoned for one that joined.</summary>
     public Instant? JoinedAt { get; set; }
 

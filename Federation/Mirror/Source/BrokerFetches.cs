@@ -101,7 +101,7 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
         _sessionEpoch = fetch.IsNewSession ? 0 : _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
         var request = new FetchRequest
         {
-            MaxWaitMs = (int)maxWait.TotalMilliseconds,
+            MaxWaitMs = fetch.IsPrompt ? 0 : (int)maxWait.TotalMilliseconds,
             MinBytes = 1,
             MaxBytes = fetch.MaxBytes,
             IsolationLevel = hasTransactions ? ReadUncommitted : ReadCommitted,

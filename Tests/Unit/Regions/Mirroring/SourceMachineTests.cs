@@ -330,12 +330,30 @@ public partial class SourceMachineTests
         Fetched(idle, Found(7, 12, hw: 12));
         Assert.Single(_effects.OfType<SourceEffect.Release>());
         Step(new SourceInput.FetchFailed(1, idle.Attempt, IsSessionLost: false, "closed"));
+        Fetched(joined);
         Step(new SourceInput.ResumeAsked(1, [new ResumeAt(1, 5, 2)]));
         _effects.Clear();
         Wait(_settings.JoinPause / 2);
         Assert.Empty(_effects.OfType<SourceEffect.Fetch>());
         Wait(_settings.JoinPause);
         Assert.Equal(5, Take<SourceEffect.Fetch>().Set.Single(s => s.Partition == 1).Offset);
+    }
+
+    [Fact]
+    public void The_fetch_after_an_abandoned_poll_is_answered_before_further_partitions_join()
+    {
+        Assert.False(Reading().IsPrompt);
+        Step(new SourceInput.ResumeAsked(1, [new ResumeAt(1, 0, 1)]));
+        Wait(_settings.JoinPatience);
+        var joined = Take<SourceEffect.Fetch>();
+        Assert.True(joined.IsPrompt);
+
+        Step(new SourceInput.ResumeAsked(1, [new ResumeAt(1, 5, 2)]));
+        Wait(5 * _settings.JoinPause);
+        Assert.Empty(_effects.OfType<SourceEffect.Fetch>());
+        Fetched(joined);
+        var next = Take<SourceEffect.Fetch>();
+        Assert.Equal((false, false, new FetchAt(Id, 1, 5)), (next.IsPrompt, next.IsNewSession, Assert.Single(next.Set)));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
@@ -20,6 +21,9 @@ internal static class RecordJson
 {
     /// <summary>The last millisecond of the year 9999.</summary>
     public const long MaxTimestamp = 253_402_300_799_999;
+
+    private static readonly SearchValues<char> Unescaped =
+        SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(static code => (char)code).Except(['"', '\\'])]);
 
     private static readonly string[] Parts = ["", "_base64", "_schema_id", "_decoded"];
     private static readonly string[] Members =
@@ -63,15 +67,10 @@ internal static class RecordJson
     /// <summary>One line, without its end. It has no control characters.</summary>
     public static string Write(string topic, TopicRecord record, Decoded? key = null, Decoded? value = null)
     {
-        var line = new StringBuilder($"{{\"topic\":{Quote(topic)},\"partition\":{Number(record.Partition)},\"offset\":{Number(record.Offset)},");
-        line.Append("\"timestamp\":").Append(Number(record.Timestamp)).Append(',').Append(Part("key", record.Key, key)).Append(',').Append(Part("value", record.Value, value));
-        if (record.Headers.Count > 0)
-        {
-            var headers = record.Headers.Select(static header => $"{{\"key\":{Quote(header.Name)},{Part("value", header.Value, null)}}}");
-            line.Append(",\"headers\":[").AppendJoin(',', headers).Append(']');
-        }
-
-        return line.Append('}').ToString();
+        var each = record.Headers.Select(static header => $"{{\"key\":{Quote(header.Name)},{Part("value", header.Value, null)}}}");
+        var headers = record.Headers.Count > 0 ? $",\"headers\":[{string.Join(',', each)}]" : "";
+        return $"{{\"topic\":{Quote(topic)},\"partition\":{Number(record.Partition)},\"offset\":{Number(record.Offset)},"
+            + $"\"timestamp\":{Number(record.Timestamp)},{Part("key", record.Key, key)},{Part("value", record.Value, value)}{headers}}}";
 
         static string Number(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "null";
     }
@@ -111,7 +110,9 @@ internal static class RecordJson
         };
     }
 
-    private static string Quote(string text) => $"\"{TerminalText.Of(JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).EncodedUtf8Bytes)}\"";
+    private static string Quote(string text) => !text.AsSpan().ContainsAnyExcept(Unescaped)
+        ? $"\"{text}\""
+        : $"\"{TerminalText.Of(JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).EncodedUtf8Bytes)}\"";
 
     private static string Part(string name, byte[]? bytes, Decoded? decoded) =>
         bytes is null ? $"\"{name}\":null"

@@ -35,6 +35,9 @@ internal sealed class TopicWriter : IRecordWriter
             // The topic decides how large a record may be.
             MessageMaxBytes = Limits.MaxInputRecordBytes,
             BatchSize = Math.Clamp((maxBatchBytes ?? int.MaxValue) / 2, 1, BatchBytes),
+
+            // With librdkafka's 5 ms, a file leaves in small batches, which cost the brokers three times as much. The end does not wait.
+            LingerMs = 50,
             QueueBufferingMaxKbytes = Limits.MaxInputRecordBytes / 1024,
             QueueBufferingMaxMessages = 20_000,
             DeliveryReportFields = "status",
@@ -59,7 +62,7 @@ internal sealed class TopicWriter : IRecordWriter
             Key = record.Key,
             Value = record.Value,
             Timestamp = record.Timestamp is { } ms ? new(ms, TimestampType.CreateTime) : Timestamp.Default,
-            Headers = [.. record.Headers.Select(static header => new Header(header.Name, header.Value))],
+            Headers = record.Headers.Count == 0 ? null : [.. record.Headers.Select(static header => new Header(header.Name, header.Value))],
         };
         for (; ; Failed.Wait(PollTime))
         {

@@ -19,6 +19,22 @@ public class JsonConversionTests
         """{"z":[18446744073709551617,1.50,1e3],"a":"é<😀/\u001B\n"}""",
         Encoding.UTF8.GetString(CompactJson.Of(JsonElement.Parse("""{ "z": [18446744073709551617, 1.50, 1e3], "\u0061": "\u00e9<\ud83d\ude00\/\u001b\n" }"""))));
 
+    [Fact]
+    public void Compact_JSON_is_the_same_whether_it_is_copied_or_written_again()
+    {
+        var space = Gen.String[Gen.Char[" \t\r\n"], 0, 2];
+        var text = Gen.String[Gen.Char["a é\u2028\u007f{[,:/ "], 0, 6].Select(static chars => $"\"{chars}\"");
+        string[] others = ["null", "true", "-1.50e3", "0", "\"\\\" \""];
+        var simple = Gen.OneOf(text, Gen.Int[0, others.Length - 1].Select(index => others[index]));
+        var json = Gen.Recursive<string>((depth, inner) => depth == 3 ? simple : Gen.OneOf(
+            simple,
+            inner.Array[0, 3].Select(space, static (items, gap) => $"[{gap}{string.Join($"{gap},{gap}", items)}]"),
+            text.Select(inner, space, static (name, value, gap) => $"{name}{gap}:{gap}{value}").Array[0, 3]
+                .Select(static members => $"{{{string.Join(", ", members)}}}")));
+        json.Select(static one => JsonElement.Parse(one)).Sample(
+            static one => CompactJson.Of(one).AsSpan().SequenceEqual(CompactJson.Rewrite(one)), iter: 2000);
+    }
+
     [Theory]
     [InlineData("""{"type":"integer"}""", "1.0", "1.5", "$: expected the type \"integer\", found 1.5")]
     [InlineData("""{"maximum":9007199254740992}""", "9007199254740992", "9007199254740993", "$: expected at most 9007199254740992, found 9007199254740993")]

@@ -31,6 +31,10 @@ internal sealed class CsvColumn
 
     public bool HasTimes => _times is not null;
 
+    /// <summary>Whether <see cref="Read"/> would only return the cell as a string.</summary>
+    public bool IsText(string cell) =>
+        _shape.Kinds is JsonKinds.Any or JsonKinds.String && !HasTimes && !_settings.Nulls.Contains(cell.Trim());
+
     /// <summary>Null for an empty cell whose field cannot be empty. Then the schema's default applies.</summary>
     public JsonElement? Read(string cell)
     {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using Kernel;
 using SchemaRegistry.Serdes;
@@ -8,10 +9,13 @@ namespace Federation.Cli.Records.Input;
 
 /// <summary>
 /// Turns rows of CSV into JSON objects. CSV has no types, and guessing them would turn the postal code 00501 into 501. So a field is a string, unless the schema or the user
-/// says otherwise.
+/// says otherwise. One owner.
 /// </summary>
 internal sealed class CsvValues
 {
+    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private readonly ArrayBufferWriter<byte> _bytes = new();
     private readonly CsvColumn[] _columns;
 
     /// <summary>The key's column with the type that the key's own schema gives it; null if the key is a text.</summary>
@@ -60,13 +64,20 @@ internal sealed class CsvValues
     /// <summary>A row's value, and its key as a text; null if no column is the key. Throws <see cref="FormatException"/>.</summary>
     public (JsonElement Value, string? Key) Read(string[] cells)
     {
-        var (bytes, key) = (new ArrayBufferWriter<byte>(), cells.ElementAtOrDefault(_keyIndex));
-        using (var writer = new Utf8JsonWriter(bytes))
+        var key = cells.ElementAtOrDefault(_keyIndex);
+        _bytes.ResetWrittenCount();
+        using (var writer = new Utf8JsonWriter(_bytes, Writing))
         {
             writer.WriteStartObject();
             foreach (var (index, column) in _columns.Index())
             {
                 var isSkipped = _skipped.Contains(index);
+                if (!isSkipped && index != _keyIndex && column.IsText(cells[index]))
+                {
+                    writer.WriteString(column.Name, cells[index]);
+                    continue;
+                }
+
                 var value = isSkipped && index != _keyIndex ? null : column.Read(cells[index]);
                 if (value is not null && !isSkipped)
                 {
@@ -83,7 +94,7 @@ internal sealed class CsvValues
             writer.WriteEndObject();
         }
 
-        return (JsonElement.Parse(bytes.WrittenSpan, new() { MaxDepth = Limits.MaxConvertedDepth + 1 }), key);
+        return (JsonElement.Parse(_bytes.WrittenSpan, new() { MaxDepth = Limits.MaxConvertedDepth + 1 }), key);
     }
 
     /// <summary>The schema's error for a row, with its likely cause in the file.</summary>

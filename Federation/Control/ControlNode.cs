@@ -37,6 +37,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Tenants and their credentials.</summary>
     public TenantAdmin Tenants { get; } = new(ledger, options.Regions, options.Clock);
 
+    /// <inheritdoc cref="ControlOptions.Patience"/>
+    internal TimeSpan Patience => options.Patience;
+
     /// <summary>Checks that changes of access have reached all regions.</summary>
     internal AccessChanges Access { get; } = new(ledger, options);
 
@@ -355,7 +358,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// </summary>
     internal async Task<IReadOnlyDictionary<RegionId, ControlOutcome>> WithoutMirrorsAsync(FederatedTopic topic, CancellationToken cancel)
     {
-        var reports = await ReportsAsync([topic], cancel).ConfigureAwait(false);
+        var reports = await ReportsAsync(topic.Mirrors, cancel).ConfigureAwait(false);
         var asked = topic.Mirrors.Where(region => reports.GetValueOrDefault(region) is { SilentSinceMs: null }).Select(options.PeerOf).OfType<IRegionPeer>();
         var answers = await Task.WhenAll(asked.Select(async region => (region.Region, Refusal: await WhyNotMirroredAsync(topic, region, cancel).ConfigureAwait(false))))
             .ConfigureAwait(false);
@@ -524,9 +527,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     }
 
     /// <summary>The reports of all regions that have at least one of the topics. Regions without a known process are left out.</summary>
-    private async Task<IReadOnlyDictionary<RegionId, RegionReport>> ReportsAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)
+    private Task<IReadOnlyDictionary<RegionId, RegionReport>> ReportsAsync(
+        IReadOnlyList<FederatedTopic> topics, CancellationToken cancel) =>
+        ReportsAsync(topics.SelectMany(static topic => topic.Mirrors.Add(topic.Home)), cancel);
+
+    private async Task<IReadOnlyDictionary<RegionId, RegionReport>> ReportsAsync(IEnumerable<RegionId> wanted, CancellationToken cancel)
     {
-        var regions = topics.SelectMany(static topic => topic.Mirrors.Add(topic.Home)).Distinct().Where(region => options.PeerOf(region) is not null).ToList();
+        var regions = wanted.Distinct().Where(region => options.PeerOf(region) is not null).ToList();
         var reports = await Task.WhenAll(regions.Select(region => ReportAsync(region, cancel))).ConfigureAwait(false);
         return regions.Zip(reports).ToDictionary(static pair => pair.First, static pair => pair.Second);
     }

@@ -19,6 +19,7 @@ public sealed class BrokerConfigView
     private readonly StaticBrokerConfigs _static;
     private readonly ImmutableSortedDictionary<string, string> _ofBroker;
     private readonly ImmutableSortedDictionary<string, string> _ofAll;
+    private ImmutableArray<ConfigEntry> _topicDefaults;
 
     public BrokerConfigView(StaticBrokerConfigs configs, ClusterImage image)
     {
@@ -34,6 +35,11 @@ public sealed class BrokerConfigView
 
     /// <summary>The names of all dynamic settings that this broker has.</summary>
     public IEnumerable<string> DynamicNames => _ofBroker.Keys.Union(_ofAll.Keys, StringComparer.Ordinal);
+
+    /// <summary>The entries of a topic that sets nothing itself. One request may ask for thousands of topics.</summary>
+    internal ImmutableArray<ConfigEntry> TopicDefaults => !_topicDefaults.IsDefault
+        ? _topicDefaults
+        : _topicDefaults = [.. TopicConfigs.All.Select(definition => ConfigEntry.Of(definition, own: null, ConfigSource.Topic, this))];
 
     /// <summary>The resource that holds a broker's own dynamic settings.</summary>
     public static ConfigResource ResourceOf(int nodeId) => new(ConfigResourceType.Broker, nodeId.ToString(CultureInfo.InvariantCulture));

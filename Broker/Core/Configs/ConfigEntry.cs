@@ -11,8 +11,10 @@ public sealed record ConfigEntry(ConfigDefinition Definition, string? Value, Con
 {
     /// <summary>A topic's settings, defaults included. Settings that Apache Kafka does not have are included only if the topic has them.</summary>
     public static IEnumerable<ConfigEntry> OfTopic(TopicImage topic, BrokerConfigView broker)
-        => TopicConfigs.All.Concat(TopicConfigs.Own.Where(d => topic.Configs.ContainsKey(d.Name)))
-            .Select(d => Of(d, topic.Configs.GetValueOrDefault(d.Name), ConfigSource.Topic, broker).WithHomeDefault(topic));
+        => broker.TopicDefaults
+            .Select(entry => topic.Configs.ContainsKey(entry.Definition.Name) ? OwnOf(topic, entry.Definition, broker) : entry)
+            .Concat(TopicConfigs.Own.Where(d => topic.Configs.ContainsKey(d.Name)).Select(d => OwnOf(topic, d, broker)))
+            .Select(entry => entry.WithHomeDefault(topic));
 
     /// <summary>A group's settings, defaults included.</summary>
     public static IEnumerable<ConfigEntry> OfGroup(IReadOnlyDictionary<string, string> own, BrokerConfigView broker)
@@ -57,7 +59,11 @@ public sealed record ConfigEntry(ConfigDefinition Definition, string? Value, Con
     /// <summary>An unknown setting may be a secret, so its value is not shown.</summary>
     private static ConfigDefinition DefinitionOf(string name) => BrokerConfigs.Find(name) ?? new ConfigDefinition(name, ConfigType.Password, null, ConfigRule.Any);
 
-    private static ConfigEntry Of(ConfigDefinition definition, string? own, ConfigSource ownSource, BrokerConfigView broker, bool showDefault = false)
+    private static ConfigEntry OwnOf(TopicImage topic, ConfigDefinition definition, BrokerConfigView broker) =>
+        Of(definition, topic.Configs[definition.Name], ConfigSource.Topic, broker);
+
+    internal static ConfigEntry Of(
+        ConfigDefinition definition, string? own, ConfigSource ownSource, BrokerConfigView broker, bool showDefault = false)
     {
         ImmutableArray<ConfigValue> synonyms = definition.Synonyms.IsEmpty
             ? []

@@ -82,17 +82,10 @@ internal static class ApplyCommand
                 var done = new List<ApplyResult>();
                 foreach (var wish in InSteps([.. wishes.Where(w => plan.Changes.Any(c => c.Tenant == w.Name))]))
                 {
-                    var (result, status) = await SendAsync(client, [wish], isDryRun: false, parsed.GetValue(yes), cancel)
+                    var result = await ApplyAsync(client, wish, parsed.GetValue(yes), parsed.GetValue(secrets), cancel)
                         .ConfigureAwait(false);
-                    if (result.Problems is [var problem, ..])
-                    {
-                        throw new CliException($"tenant {wish.Name} was changed by another command in the meantime: {problem.Message}", ExitCode.Conflict);
-                    }
-
-                    code = Math.Max(code, status);
+                    code = result.Pending.Length > 0 ? ExitCode.Partial : code;
                     done.Add(result);
-                    Array.ForEach(result.Warnings ?? [], client.Warnings.Enqueue);
-                    await SaveAsync(result.Credentials, parsed.GetValue(secrets), cancel).ConfigureAwait(false);
                     result.Pending.Except(plan.Pending).ToList().ForEach(Output.Say);
                 }
 
@@ -118,6 +111,34 @@ internal static class ApplyCommand
 
                 return code;
             });
+    }
+
+    /// <summary>One request has time for only so many topics. Sends further ones for as long as each leaves fewer changes.</summary>
+    private static async Task<ApplyResult> ApplyAsync(
+        ControlClient client, TenantWish wish, bool confirm, DirectoryInfo? secrets, CancellationToken cancel)
+    {
+        ApplyResult? all = null;
+        while (true)
+        {
+            var (result, _) = await SendAsync(client, [wish], isDryRun: false, confirm, cancel).ConfigureAwait(false);
+            if (result.Problems is [var problem, ..])
+            {
+                var why = $"tenant {wish.Name} was changed by another command in the meantime: {problem.Message}";
+                throw new CliException(why, ExitCode.Conflict);
+            }
+
+            Array.ForEach([.. (result.Warnings ?? []).Except(all?.Warnings ?? [])], client.Warnings.Enqueue);
+            await SaveAsync(result.Credentials, secrets, cancel).ConfigureAwait(false);
+            var continues = result.Remaining < (all?.Remaining ?? int.MaxValue);
+            var pending = continues ? result.Pending.Except([ApplyResult.Describe(result.Remaining!.Value)]) : result.Pending;
+            all = result with { Changes = (all ?? result).Changes, Pending = [.. (all?.Pending ?? []).Union(pending)] };
+            if (!continues)
+            {
+                return all;
+            }
+
+            Output.Say($"tenant {wish.Name}: {Count(result.Remaining!.Value, "change")} of topics to go");
+        }
     }
 
     /// <summary>A grant needs both tenants and the topic, and an attachment needs the grant.</summary>

@@ -6,7 +6,7 @@ namespace Federation.Control.Clusters;
 
 /// <summary>
 /// Finds out whether any broker of a cluster answers. The time limits of a request add up over the brokers that it tries and the requests before it, and one fixed limit would be
-/// too short for a large cluster. So a slow request goes on only while the cluster answers. Thread-safe; keeps no state.
+/// too short for a large cluster. So a slow request goes on only while the cluster answers. Thread-safe.
 /// </summary>
 internal sealed class ClusterPing(ClusterAddress cluster, Clock clock)
 {
@@ -17,6 +17,9 @@ internal sealed class ClusterPing(ClusterAddress cluster, Clock clock)
 
     /// <summary>How long to wait for a broker before the next one is asked, too.</summary>
     private static readonly TimeSpan AskNextAfter = TimeSpan.FromMilliseconds(200);
+
+    private readonly Lock _gate = new();
+    private Task<(string? Problem, bool IsLate)>? _shared;
 
     /// <summary>Why no broker answers; null if one does.</summary>
     public async Task<string?> WhySilentAsync(CancellationToken cancel) => (await PingAsync(cancel).ConfigureAwait(false)).Problem;
@@ -58,11 +61,20 @@ internal sealed class ClusterPing(ClusterAddress cluster, Clock clock)
                 return null;
             }
 
-            if (await PingAsync(request.Token).ConfigureAwait(false) is (var problem, IsLate: true))
+            if (await SharedPingAsync().WaitAsync(request.Token).ConfigureAwait(false) is (var problem, IsLate: true))
             {
                 await request.CancelAsync().ConfigureAwait(false);
                 return problem;
             }
+        }
+    }
+
+    /// <summary>When a cluster is slow, thousands of requests may wait. A connection for each of them would make it slower.</summary>
+    private Task<(string? Problem, bool IsLate)> SharedPingAsync()
+    {
+        lock (_gate)
+        {
+            return _shared is { IsCompleted: false } running ? running : _shared = Task.Run(() => PingAsync(CancellationToken.None));
         }
     }
 

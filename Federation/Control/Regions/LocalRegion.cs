@@ -86,6 +86,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private readonly IControlLedger _ledger;
     private readonly ReportedVersions _versions;
     private readonly IRegionLink _link;
+    private readonly SharedRounds<RegionReport> _reports;
     private readonly ReportedClients _reported = new(Clock.System);
     private readonly RegionApplications _applications;
     private readonly ReportedEnds _ends = new(Clock.System);
@@ -106,6 +107,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         _ledger = ledger;
         _versions = new(Region, link.Node, ledger, Clock.System, () => link.SettledVersion ?? ledger.Image.Version);
         _link = link;
+        _reports = new(RefreshReportAsync);
         _applications = new(Region, ledger, link, Clock.System);
         Clusters = new(clusters, cluster, ledger, _versions, link);
     }
@@ -156,11 +158,8 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     /// <summary>This process has stopped its reconcilers.</summary>
     public void Deactivate() => _reconcilerOf = null;
 
-    public async ValueTask<RegionReport> ReportAsync(CancellationToken cancel)
-    {
-        await _link.RefreshMirrorsAsync().ConfigureAwait(false);
-        return Report();
-    }
+    /// <summary>A report has all topics of the region, and each topic that is being created asks for one.</summary>
+    public ValueTask<RegionReport> ReportAsync(CancellationToken cancel) => new(_reports.AskAsync(cancel));
 
     public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
     {
@@ -194,7 +193,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             return verdict;
         }
 
-        var (error, message, _) = await cluster.CreateAsync(topic, validateOnly: true, cancel).ConfigureAwait(false);
+        var (error, message, _) = await cluster.Trials.TryAsync(topic, cancel).ConfigureAwait(false);
         if (error != ErrorCode.TopicAlreadyExists)
         {
             return new(error, message, 0);
@@ -315,6 +314,12 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         {
             ImmutableInterlocked.Update(ref _processes, processes => processes.With(node, findings, Clock.System.Monotonic));
         }
+    }
+
+    private async Task<RegionReport> RefreshReportAsync()
+    {
+        await _link.RefreshMirrorsAsync().ConfigureAwait(false);
+        return Report();
     }
 
     private RegionReport Report()

@@ -68,40 +68,70 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
     /// <summary>Computes digests of the same cluster's logs.</summary>
     internal LogDigester Digester { get; } = new(cluster, clock);
 
+    /// <summary>Asks the same cluster whether it would create a topic.</summary>
+    internal TopicTrials Trials => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     /// <summary>
-    /// Creates a topic, or only checks whether the cluster would create it. Throws <see cref="IOException"/> when the cluster is out of reach.
+    /// Creates topics with one commit of the controller, or only checks whether the cluster would create them. Throws
+    /// <see cref="IOException"/> when the cluster is out of reach.
     /// </summary>
-    /// <returns>None and the new topic's id, or the error and the cluster's message, in which names have the tenant's prefix.</returns>
-    public async Task<(ErrorCode Error, string? Message, Guid Id)> CreateAsync(FederatedTopic topic, bool validateOnly, CancellationToken cancel)
+    /// <returns>By name on the cluster: None and the id, or the error and a message, whose names have the tenant's prefix.</returns>
+    internal async Task<Dictionary<string, (ErrorCode Error, string? Message, Guid Id)>> CreateAsync(
+        IReadOnlyList<FederatedTopic> topics, bool validateOnly, CancellationToken cancel)
     {
-        if (topic.Configs.Keys.Any(RpoRules.IsSetting) && !await CanHaveMirrorsAsync(cancel).ConfigureAwait(false))
+        var results = new Dictionary<string, (ErrorCode Error, string? Message, Guid Id)>(StringComparer.Ordinal);
+        var request = new CreateTopicsRequest { TimeoutMs = TimeoutMs, ValidateOnly = validateOnly };
+        var lacksRpo = topics.Any(static topic => topic.Configs.Keys.Any(RpoRules.IsSetting))
+            && !await CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
+        foreach (var topic in topics)
         {
-            if (KafkaRpo.WhyInvalid(topic.Configs) is { } why)
+            if (lacksRpo && KafkaRpo.WhyInvalid(topic.Configs) is { } why)
             {
-                return (ErrorCode.InvalidConfig, why, Guid.Empty);
+                results[topic.ClusterName] = (ErrorCode.InvalidConfig, why, Guid.Empty);
+                continue;
             }
 
-            topic = topic with { Configs = topic.Configs.RemoveRange(KafkaRpo.Names) };
+            results[topic.ClusterName] = (ErrorCode.UnknownServerError, "the cluster's answer lacks the topic", Guid.Empty);
+            request.Topics.Add(new()
+            {
+                Name = topic.ClusterName,
+                NumPartitions = topic.Partitions,
+                ReplicationFactor = -1,
+                Configs =
+                [
+                    .. topic.Configs.RemoveRange(lacksRpo ? KafkaRpo.Names : []).Select(static setting =>
+                        new CreateTopicsRequest.CreatableTopic.CreatableTopicConfig { Name = setting.Key, Value = setting.Value }),
+                ],
+            });
         }
 
-        var request = new CreateTopicsRequest
+        if (request.Topics.Count > 0)
         {
-            TimeoutMs = TimeoutMs,
-            ValidateOnly = validateOnly,
-            Topics =
-            [
-                new()
-                {
-                    Name = topic.ClusterName,
-                    NumPartitions = topic.Partitions,
-                    ReplicationFactor = -1,
-                    Configs = [.. topic.Configs.Select(c => new CreateTopicsRequest.CreatableTopic.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
-                },
-            ],
-        };
-        var answer = await CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, CreateTopicsVersion, cancel, Limit).ConfigureAwait(false);
-        var result = answer.Topics[0];
-        return ((ErrorCode)result.ErrorCode, result.ErrorMessage, result.TopicId);
+            var answer = await CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, CreateTopicsVersion, cancel, Limit)
+                .ConfigureAwait(false);
+            answer.Topics.ForEach(result => results[result.Name] = ((ErrorCode)result.ErrorCode, result.ErrorMessage, result.TopicId));
+        }
+
+        return results;
+    }
+
+    /// <summary>Divides topics among requests to create them. A controller limits the partitions of one request.</summary>
+    internal static IEnumerable<List<T>> InBatches<T>(IEnumerable<T> items, Func<T, FederatedTopic> topicOf)
+    {
+        var (batch, partitions) = (new List<T>(), 0L);
+        foreach (var item in items)
+        {
+            if (batch.Count > 0 && partitions + topicOf(item).Partitions > TopicsPerRead)
+            {
+                yield return batch;
+                (batch, partitions) = ([], 0);
+            }
+
+            batch.Add(item);
+            partitions += topicOf(item).Partitions;
+        }
+
+        yield return batch;
     }
 
     /// <summary>Adds partitions to a topic.</summary>

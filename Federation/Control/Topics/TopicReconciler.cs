@@ -81,18 +81,22 @@ public sealed partial class TopicReconciler : IAsyncDisposable
 
         _due.RemoveWhere(name => !image.Topics.TryGetValue(name, out var t) || t.Home != _region || (t.HomeId is not null && HomeOf(t).IsThere));
         _seen = image;
-        foreach (var topic in _due.Select(name => image.Topics[name]))
+        foreach (var topics in ClusterAdmin.InBatches(_due.Select(name => image.Topics[name]), static topic => topic))
         {
-            var reason = unreachable;
-            if (reason is null)
+            var created = new Dictionary<string, string?>(StringComparer.Ordinal);
+            unreachable ??= (await TryAsync(() => CreateHomesAsync(topics, created, cancel)).ConfigureAwait(false)).Unreachable;
+            foreach (var topic in topics)
             {
-                (reason, unreachable) = await TryAsync(() => EnsureHomeAsync(topic, cancel)).ConfigureAwait(false);
-            }
+                if (!created.TryGetValue(topic.ClusterName, out var reason) && (reason = unreachable) is null)
+                {
+                    (reason, unreachable) = await TryAsync(() => EnsureHomeAsync(topic, cancel)).ConfigureAwait(false);
+                }
 
-            Log(topic, reason);
-            isDone &= reason is null;
-            _homes[topic.ClusterName] = (reason, topic.Partitions);
-            Progress?.Invoke();
+                Log(topic, reason);
+                isDone &= reason is null;
+                _homes[topic.ClusterName] = (reason, topic.Partitions);
+                Progress?.Invoke();
+            }
         }
 
         foreach (var topic in image.Leaving.Values.Where(t => t.IsIn(_region) && !t.RemovedFrom.Contains(_region)))
@@ -118,22 +122,36 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         return isDone;
     }
 
-    private async Task<string?> EnsureHomeAsync(FederatedTopic topic, CancellationToken cancel)
+    /// <summary>
+    /// Creates the new topics with one request, and lets their notes share the ledger's commits. Each commit costs work in all processes.
+    /// </summary>
+    /// <param name="outcomes">Gets each topic's problem, or null if it has none. Topics that the cluster already has are left out.</param>
+    private async Task<string?> CreateHomesAsync(
+        List<FederatedTopic> topics, Dictionary<string, string?> outcomes, CancellationToken cancel)
     {
-        if (topic.HomeId is null)
+        var results = await _cluster.CreateAsync(topics.FindAll(static topic => topic.HomeId is null), validateOnly: false, cancel)
+            .ConfigureAwait(false);
+        foreach (var (name, (error, message, _)) in results)
         {
-            var (error, message, id) = await _cluster.CreateAsync(topic, validateOnly: false, cancel).ConfigureAwait(false);
-            if (error == ErrorCode.None && id != Guid.Empty)
-            {
-                return await NoteAsync(topic, id, cancel).ConfigureAwait(false);
-            }
-
             if (error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
             {
-                return $"{topic.Home} refuses the topic: {error} {message}";
+                outcomes[name] = $"{_region} refuses the topic: {error} {message}";
             }
         }
 
+        var homes = topics.Select(topic => (Topic: topic, Result: results.GetValueOrDefault(topic.ClusterName)))
+            .Where(static one => one.Result.Error == ErrorCode.None && one.Result.Id != Guid.Empty)
+            .Select(static one => (one.Topic, one.Result.Id)).ToList();
+        foreach (var (home, reason) in homes.Zip(await NoteAsync(homes, cancel).ConfigureAwait(false)))
+        {
+            outcomes[home.Topic.ClusterName] = reason;
+        }
+
+        return null;
+    }
+
+    private async Task<string?> EnsureHomeAsync(FederatedTopic topic, CancellationToken cancel)
+    {
         var (trouble, present) = await _cluster.FindAsync(topic.ClusterName, cancel).ConfigureAwait(false);
         if (present is not null && present.Id == topic.IdIn(_region) && present.Partitions < topic.Partitions)
         {
@@ -153,33 +171,37 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         }
 
         return present is not null
-                ? WhyNotHome(topic, present) ?? await NoteAsync(topic, present.Id, cancel).ConfigureAwait(false)
+                ? WhyNotHome(topic, present) ?? (topic.IdIn(_region) == present.Id
+                    ? null
+                    : (await NoteAsync([(topic, present.Id)], cancel).ConfigureAwait(false))[0])
             : trouble == ErrorCode.UnknownTopicOrPartition && topic.HomeId is not null
                 ? MissingTopicChecks.WhyNotInHome(topic, null)
             : $"{topic.Home} cannot tell whether it has the topic: {trouble}";
     }
 
-    /// <summary>Writes the topic's id to the ledger, unless it has the id already: then the ledger need not be writable.</summary>
-    private async Task<string?> NoteAsync(FederatedTopic topic, Guid id, CancellationToken cancel)
+    /// <summary>Writes the ids of topics to the ledger. Returns the problem of each, or null.</summary>
+    private async Task<string?[]> NoteAsync(List<(FederatedTopic Topic, Guid Id)> homes, CancellationToken cancel)
     {
-        if (topic.IdIn(_region) == id)
-        {
-            return null;
-        }
+        var isOnKafka = homes.Exists(static home => NeedsKind(home.Topic))
+            && !await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
+        string[] mirrored = [.. homes.Where(static home => !home.Topic.Mirrors.IsEmpty).Select(static home => home.Topic.ClusterName)];
+        var settings = mirrored.Length == 0 ? [] : await _cluster.SettingsWithDefaultsAsync(mirrored, cancel).ConfigureAwait(false);
+        return await Task.WhenAll(homes.Select(home => WriteAsync(home.Topic, home.Id))).ConfigureAwait(false);
 
-        var needsKind = topic.Failover == FailoverMode.Auto || topic.Configs.Keys.Any(RpoRules.IsSetting);
-        var isOnKafka = needsKind && !await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false);
-        var note = new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id) { IsOnKafka = isOnKafka };
-        if (!topic.Mirrors.IsEmpty
-            && await _cluster.SettingsWithDefaultsAsync([topic.ClusterName], cancel).ConfigureAwait(false) is var read
-            && read.TryGetValue(topic.ClusterName, out var all)
-            && await TryWriteAsync(note with { Settings = SettingsRules.Note(topic, all) }, cancel).ConfigureAwait(false) is null)
-        {
-            return null;
-        }
+        static bool NeedsKind(FederatedTopic topic) => topic.Failover == FailoverMode.Auto || topic.Configs.Keys.Any(RpoRules.IsSetting);
 
-        // The ledger refuses defaults until its feature level has risen. HomeSettings adds them then.
-        return await TryWriteAsync(note, cancel).ConfigureAwait(false);
+        async Task<string?> WriteAsync(FederatedTopic topic, Guid id)
+        {
+            var note = new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id) { IsOnKafka = isOnKafka && NeedsKind(topic) };
+            if (settings.TryGetValue(topic.ClusterName, out var all)
+                && await TryWriteAsync(note with { Settings = SettingsRules.Note(topic, all) }, cancel).ConfigureAwait(false) is null)
+            {
+                return null;
+            }
+
+            // The ledger refuses defaults until its feature level has risen. HomeSettings adds them then.
+            return await TryWriteAsync(note, cancel).ConfigureAwait(false);
+        }
     }
 
     // More partitions are fine: operators may add them on the cluster, and the links copy them.

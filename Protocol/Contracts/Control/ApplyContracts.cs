@@ -122,6 +122,12 @@ public sealed record ApplyResult
 
     /// <summary>New credentials. Their passwords are shown only this once.</summary>
     public required IssuedCredential[] Credentials { get; init; }
+
+    /// <summary>How many changes of topics were not begun, because the time was over. Send the request again to continue.</summary>
+    public int? Remaining { get; init; }
+
+    /// <summary>The line of <see cref="Pending"/> for <see cref="Remaining"/>.</summary>
+    public static string Describe(int remaining) => $"changes of topics that were not begun yet: {remaining}; apply again";
 }
 
 /// <summary>One difference between a tenant's current and wanted state.</summary>

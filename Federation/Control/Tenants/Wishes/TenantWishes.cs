@@ -56,13 +56,19 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
         var credentials = new List<IssuedCredential>();
         var ofSharing = new List<string>();
         var ofStandbys = new List<string>();
+        var steps = new TopicSteps(end, control.Patience, clock);
         if (!body.DryRun && planner.Problems.Count == 0)
         {
             foreach (var tenant in planner.Tenants)
             {
                 try
                 {
-                    await ApplyAsync(tenant, pending, credentials, end, cancel).ConfigureAwait(false);
+                    await ApplyAsync(tenant, steps, pending, credentials, end, cancel).ConfigureAwait(false);
+                    if (steps.Remaining > 0)
+                    {
+                        continue;
+                    }
+
                     if (await tenant.Standbys.SetDefaultAsync(ledger, cancel).ConfigureAwait(false) is { } warning)
                     {
                         ofStandbys.Add(warning);
@@ -92,7 +98,12 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
             .. planner.Warnings, .. ofStandbys, .. effects.SelectMany(static some => some), .. ofSharing,
             .. lockouts.Select(static one => one.Message),
         ];
-        return Answer(planner.Changes, planner.Problems, pending, credentials) with { Warnings = all.Length > 0 ? all : null };
+        pending.AddRange(steps.Remaining > 0 ? [ApplyResult.Describe(steps.Remaining)] : []);
+        return Answer(planner.Changes, planner.Problems, pending, credentials) with
+        {
+            Warnings = all.Length > 0 ? all : null,
+            Remaining = steps.Remaining > 0 ? steps.Remaining : null,
+        };
     }
 
     /// <summary>A change may wait for groups. The answer must not, because only it has the new passwords.</summary>
@@ -149,7 +160,9 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
         }
     }
 
-    private async Task ApplyAsync(PlannedTenant tenant, List<string> pending, List<IssuedCredential> credentials, Instant end, CancellationToken cancel)
+    private async Task ApplyAsync(
+        PlannedTenant tenant, TopicSteps steps, List<string> pending, List<IssuedCredential> credentials, Instant end,
+        CancellationToken cancel)
     {
         var left = end - clock.Monotonic;
         if (left <= TimeSpan.Zero)
@@ -205,36 +218,39 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
 
         foreach (var bundle in tenant.Bundles)
         {
-            await StepAsync([($"bundle {bundle.Name} of {tenant.Name}", ApplyAsync(tenant.Name, bundle, cancel))]).ConfigureAwait(false);
+            await StepAsync([Change($"bundle {bundle.Name}", () => ApplyAsync(tenant.Name, bundle, cancel))]).ConfigureAwait(false);
         }
 
         // Each step needs the earlier ones: a region that begins to write also needs the new mirrors, and rpo.max and automatic failover need mirrors.
         var commands = tenant.Commands;
-        await StepAsync(commands.OfType<FederationCommand.AddWriters>().Select(add => ($"topic {add.Name} of {add.Tenant}", control.ActiveActive.AddAsync(add, cancel))))
-            .ConfigureAwait(false);
+        await StepAsync(commands.OfType<FederationCommand.AddWriters>().Select(add =>
+            Change($"topic {add.Name}", () => control.ActiveActive.AddAsync(add, cancel)))).ConfigureAwait(false);
         await StepAsync(
         [
-            .. tenant.Topics.Select(topic => ($"topic {topic.Name} of {topic.Tenant}",
+            .. tenant.Topics.Select(topic => Change($"topic {topic.Name}", () =>
                 UnlessDuplicatesAsync(topic.Name, topic.Failover, [topic.Home, .. topic.Mirrors], () => CreateAsync(topic, cancel)))),
-            .. commands.OfType<FederationCommand.JoinRegions>().Select(join => ($"topic {join.Name} of {join.Tenant}", control.ActiveActive.CreateAsync(join, cancel))),
-            .. commands.OfType<FederationCommand.AddMirror>().Select(add =>
-                ($"mirror of topic {add.Name} of {add.Tenant} in {add.Region}", UnlessDuplicatesAsync(
-                    add.Name, mode: null, [add.Region], () => control.Mirrors.AddAsync(add.Tenant, add.Name, [add.Region], cancel)))),
+            .. commands.OfType<FederationCommand.JoinRegions>().Select(join =>
+                Change($"topic {join.Name}", () => control.ActiveActive.CreateAsync(join, cancel))),
+            .. commands.OfType<FederationCommand.AddMirror>().Select(add => Change($"mirror of topic {add.Name}", () =>
+                UnlessDuplicatesAsync(add.Name, mode: null, [add.Region], () =>
+                    control.Mirrors.AddAsync(add.Tenant, add.Name, [add.Region], cancel)), $" in {add.Region}")),
         ]).ConfigureAwait(false);
-        await StepAsync(tenant.Settings.Select(settings =>
-            ($"settings of topic {settings.Topic} of {tenant.Name}", control.Settings.AlterAsync(tenant.Name, settings.Topic, settings.Changes, cancel)))).ConfigureAwait(false);
-        await StepAsync(commands.OfType<FederationCommand.SetFailover>().Select(set =>
-            ($"failover of topic {set.Name} of {set.Tenant}", UnlessDuplicatesAsync(
-                set.Name, set.Mode, [], () => control.Failover.SetAsync(set.Tenant, set.Name, set.Mode, cancel))))).ConfigureAwait(false);
+        await StepAsync(tenant.Settings.Select(settings => Change($"settings of topic {settings.Topic}", () =>
+            control.Settings.AlterAsync(tenant.Name, settings.Topic, settings.Changes, cancel)))).ConfigureAwait(false);
+        await StepAsync(commands.OfType<FederationCommand.SetFailover>().Select(set => Change($"failover of topic {set.Name}", () =>
+            UnlessDuplicatesAsync(set.Name, set.Mode, [], () => control.Failover.SetAsync(set.Tenant, set.Name, set.Mode, cancel)))))
+            .ConfigureAwait(false);
+
+        (string, Func<Task<ControlOutcome>>) Change(string what, Func<Task<ControlOutcome>> begin, string where = "") =>
+            ($"{what} of {tenant.Name}{where}", begin);
 
         async Task<ControlOutcome> UnlessDuplicatesAsync(string name, FailoverMode? mode, string[] added, Func<Task<ControlOutcome>> run) =>
             await control.Failover.WhyDuplicatesAsync(tenant.Name, name, mode, added, cancel).ConfigureAwait(false) is { } why
                 ? new(FederationError.Invalid, why, null, true)
                 : await run().ConfigureAwait(false);
 
-        // The topics of one step are changed in parallel, because a region that does not answer delays each of them.
-        async Task StepAsync(IEnumerable<(string What, Task<ControlOutcome> Changing)> changes) =>
-            pending.AddRange((await Task.WhenAll(changes.Select(change => WaitAsync(change.What, change.Changing, end, cancel))).ConfigureAwait(false)).OfType<string>());
+        async Task StepAsync(IEnumerable<(string, Func<Task<ControlOutcome>>)> changes) =>
+            pending.AddRange(await steps.RunAsync(changes, cancel).ConfigureAwait(false));
     }
 
     private async Task<ControlOutcome> ApplyAsync(string tenant, PlannedBundle bundle, CancellationToken cancel)
@@ -261,34 +277,6 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
     /// <summary>These commands are not written to the ledger directly, because it would also accept one that a region's cluster can never carry out.</summary>
     private static bool NeedsRegions(FederationCommand command) =>
         command is FederationCommand.AddMirror or FederationCommand.JoinRegions or FederationCommand.AddWriters or FederationCommand.SetFailover;
-
-    /// <summary>Waits for a change of a topic. Returns null when its regions have it, or the problem if that fails or takes too long.</summary>
-    private async Task<string?> WaitAsync(string what, Task<ControlOutcome> creating, Instant end, CancellationToken cancel)
-    {
-        string missing;
-        try
-        {
-            var left = end - clock.Monotonic;
-            var outcome = await creating.WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, clock.Provider, cancel).ConfigureAwait(false);
-            if (outcome is { Error: FederationError.None, IsComplete: true })
-            {
-                return null;
-            }
-
-            missing = outcome.Message ?? outcome.Topic?.Reason ?? "some regions do not have it yet";
-        }
-        catch (TimeoutException)
-        {
-            missing = "some regions do not have it yet; apply again";
-        }
-        catch (Exception e) when (e is IOException or SocketException)
-        {
-            // Do not fail the request: only its answer has the passwords of the new credentials.
-            missing = $"{e.Message}; apply again";
-        }
-
-        return $"{what}: {missing}";
-    }
 
     /// <summary>A planned command can fail, because other commands may have changed the ledger in the meantime.</summary>
     private static void Note(FederationReply reply, PlannedTenant tenant, string what, List<string> pending)

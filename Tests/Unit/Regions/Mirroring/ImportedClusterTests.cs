@@ -150,7 +150,7 @@ public sealed class ImportedClusterTests : IAsyncLifetime
         await using var admin = new ClusterAdmin(Imported, Clock.System);
         Assert.Equal(_orders, (await admin.FindAsync("legacy.orders.v1", default)).Topic?.Id);
         var foreign = new FederatedTopic(new TenantId("acme"), "orders", 1, _eu.Id, [], 1, ImmutableSortedDictionary<string, string>.Empty);
-        var refusal = await Assert.ThrowsAsync<IOException>(() => admin.CreateAsync(foreign, validateOnly: false, default));
+        var refusal = await Assert.ThrowsAsync<IOException>(() => admin.CreateAsync([foreign], validateOnly: false, default));
         Assert.Contains("'acme.orders' is not a name of tenant legacy", refusal.Message, StringComparison.Ordinal);
 
         // The first is the topic of another schema registry.

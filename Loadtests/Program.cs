@@ -19,11 +19,11 @@ const string Usage = """
     Loadtests load SCENARIO [options]   what `fed load` runs: users' scenarios at a fixed rate, compared with what is promised
 
     Loadtests production [options]   three machines as `fed init` writes them, beside Apache Kafka and with the aims, as one table
-      --loads latency,produce,fetch,wide (all)  --program FED (this tree's build)  --kafka yes|no  --peers FOLDER (../shared/peers)
-      --rounds N (3)  --seconds S (5)  --warmup S (30)  --port-offset N (1600)
+      --loads latency,produce,fetch,request,wide (all)  --program FED (this tree's build)  --kafka yes|no  --peers FOLDER (../shared/peers)
+      --rounds N (3)  --seconds S (5)  --warmup S (20, repeated until the cost stops falling)  --port-offset N (1600)
 
     Loadtests requests [options]   messages, system calls, context switches and allocated bytes of each request there. Needs perf
-      --program FED  --peers FOLDER  --seconds S (5)  --warmup S (30)  --port-offset N (1600)
+      --program FED  --peers FOLDER  --seconds S (5)  --warmup S (20)  --port-offset N (1600)
 
     Loadtests costs [options]   what gateway, brokers, mirror and registry cost, beside Apache Kafka and with the aims, as one table
       --rows produce,fetch,tls,connections,brokers,partitions,up,registry (all)  --kafka yes|no  --peers FOLDER (../shared/peers)

@@ -24,47 +24,34 @@ internal sealed class ProductionCommand(ProductionOptions options)
 
     private readonly Started _started = new();
     private readonly CostTable _table = new();
+    private readonly List<string> _warmUps = [];
 
     public Task<int> RunAsync() => UntilInterrupted.RunAsync(_started, MeasureAllAsync);
 
     private async Task<int> MeasureAllAsync()
     {
-        var compared = Array.FindAll([Latency, Produce, Fetch], load => options.Loads.Contains(load.Name));
-        if (compared.Length > 0)
+        // The systems run one after the other: three idle brokers of Apache Kafka take a large part of a small machine.
+        var loads = Array.FindAll(All, load => options.Loads.Contains(load.Name));
+        var compared = Array.FindAll(loads, load => options.HasKafka && load.Rows.Any(static row => row.IsCompared));
+        var ours = await MeasureAsync("Federation", StartRegionAsync, loads).ConfigureAwait(false);
+        var theirs = compared.Length > 0 ? await MeasureAsync(ApacheKafka.Name, StartKafkaAsync, compared).ConfigureAwait(false) : [];
+        foreach (var load in loads.Where(load => ours.ContainsKey(load.Name)))
         {
-            // The systems run one after the other: three idle brokers of Apache Kafka take a large part of a small machine.
-            var properties = $"properties: {{ {string.Join(", ", Retention).Replace("=", ": ", StringComparison.Ordinal)} }}";
-            var ours = await MeasureAsync("Federation", () => StartRegionAsync("flush: os", properties), compared).ConfigureAwait(false);
-            var theirs = options.HasKafka ? await MeasureAsync(ApacheKafka.Name, StartKafkaAsync, compared).ConfigureAwait(false) : [];
-            Array.ForEach(compared, load => AddRows(load, ours, ApacheKafka.Name, theirs.GetValueOrDefault(load.Name)));
-        }
-
-        if (options.Loads.Contains(Wide.Name))
-        {
-            ProductionLoad[] loads = [Narrow, Wide];
-            var durable = await MeasureAsync("Federation, default flush", () => StartRegionAsync(), loads).ConfigureAwait(false);
-            Array.ForEach(loads, load => AddRows(load, durable, Narrow.Name, durable.GetValueOrDefault(Narrow.Name)));
+            load.FiguresOf(ours[load.Name], ApacheKafka.Name, theirs.GetValueOrDefault(load.Name)).ToList().ForEach(_table.Add);
         }
 
         Console.WriteLine(
             $"{options.Program ?? "This tree's Release build"}; {Environment.ProcessorCount} processors shared by servers and clients; " +
-            $"{options.Rounds} rounds of {options.Seconds} s, warm-up {options.WarmUpSeconds} s\n\n{_table}");
+            $"{options.Rounds} rounds of {options.Seconds} s\n\n{_table}\n\nWarm-up: {string.Join("; ", _warmUps)}");
         return _table.HasGap ? 1 : 0;
     }
 
-    private void AddRows(ProductionLoad load, Results results, string other, List<Func<string, double>>? others)
+    private async Task<Servers> StartRegionAsync()
     {
-        if (results.TryGetValue(load.Name, out var rounds))
-        {
-            load.FiguresOf(rounds, other, others).ToList().ForEach(_table.Add);
-        }
-    }
-
-    private async Task<Servers> StartRegionAsync(params string[] brokerSettings)
-    {
+        var properties = $"properties: {{ {string.Join(", ", Retention).Replace("=", ": ", StringComparison.Ordinal)} }}";
         var region = _started.Add(() => new InstalledRegion(options));
         await region.InitAsync().ConfigureAwait(false);
-        return new(await region.StartAsync(brokerSettings).ConfigureAwait(false), region.Pids);
+        return new(await region.StartAsync(properties).ConfigureAwait(false), region.Pids);
     }
 
     private async Task<Servers> StartKafkaAsync()
@@ -112,7 +99,16 @@ internal sealed class ProductionCommand(ProductionOptions options)
         }
 
         // The warm-up creates the topic, whose leaders may refuse the first requests.
-        await RunOnceAsync(load, Math.Max(0.1, load.WarmUpFactor * options.WarmUpSeconds), isMeasured: false).ConfigureAwait(false);
+        var costs = new List<double>();
+        while (!WarmUp.IsOver(costs) && costs.Count < WarmUp.MaxSteps)
+        {
+            var step = await RunOnceAsync(load, Math.Max(0.1, options.WarmUpSeconds), isMeasured: false).ConfigureAwait(false);
+            costs.Add(step(load.CostKey));
+            CostsCommand.Progress($"{servers.Place}: {load.Name}: warm-up: {load.CostKey} {costs[^1]:0.##}");
+        }
+
+        var verdict = WarmUp.IsOver(costs) ? "" : ", **and still improving**";
+        _warmUps.Add($"{servers.Place}, {load.Name}: {costs.Count * options.WarmUpSeconds} s{verdict}");
         var rounds = new List<Func<string, double>>();
         while (rounds.Count < options.Rounds)
         {

@@ -4,7 +4,7 @@ namespace Loadtests.Production;
 internal sealed record ProductionOptions
 {
     /// <summary>The names of all loads.</summary>
-    public static readonly IReadOnlyList<string> AllLoads = ["latency", "produce", "fetch", "wide"];
+    public static readonly IReadOnlyList<string> AllLoads = [.. ProductionLoad.All.Select(static load => load.Name)];
 
     public IReadOnlyList<string> Loads { get; init; } = AllLoads;
 
@@ -17,8 +17,8 @@ internal sealed record ProductionOptions
     /// <summary>The duration of a round.</summary>
     public double Seconds { get; init; } = 5;
 
-    /// <summary>For how long both systems get a load before it is measured, so that their JIT compilers have finished.</summary>
-    public double WarmUpSeconds { get; init; } = 30;
+    /// <summary>The duration of one step of the <see cref="WarmUp"/>.</summary>
+    public double WarmUpSeconds { get; init; } = 20;
 
     /// <summary>False: only Federation is measured.</summary>
     public bool HasKafka { get; init; } = true;

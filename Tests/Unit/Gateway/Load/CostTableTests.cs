@@ -28,13 +28,20 @@ public sealed class CostTableTests
     }
 
     [Fact]
-    public void Many_partitions_have_an_aim_of_their_own_for_latency_and_that_of_few_partitions_for_cpu()
+    public void A_figure_with_an_aim_of_its_own_is_converted_and_not_compared()
     {
         var table = new CostTable();
-        ProductionLoad.Wide.FiguresOf([static _ => 8], "6 partitions", [static _ => 4]).ToList().ForEach(table.Add);
-        Assert.Contains("p99 | 8 ms |  |  | ≤ 10 ms | yes |", table.ToString(), StringComparison.Ordinal);
-        Assert.Contains("CPU | 8 % | 6 partitions: 4 % | 2.00 | ≤ 1 | **no** |", table.ToString(), StringComparison.Ordinal);
+        ProductionLoad.Request.FiguresOf([static _ => 4000], "Apache Kafka", [static _ => 4]).ToList().ForEach(table.Add);
+        Assert.Contains("record | 1,024 µs |  |  | ≤ 400 µs | **no** |", table.ToString(), StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData(false, 100.0, 100.0)]
+    [InlineData(false, 100.0, 101.0, 90.0)]
+    [InlineData(false, 100.0, 90.0, 91.0)]
+    [InlineData(true, 100.0, 90.0, 99.0, 87.0)]
+    public void The_warm_up_lasts_until_two_steps_gain_nothing(bool isOver, params double[] costs) =>
+        Assert.Equal(isOver, WarmUp.IsOver(costs));
 
     [Theory]
     [InlineData("--loads", "wider")]

@@ -37,9 +37,6 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Tenants and their credentials.</summary>
     public TenantAdmin Tenants { get; } = new(ledger, options.Regions, options.Clock);
 
-    /// <inheritdoc cref="ControlOptions.Patience"/>
-    internal TimeSpan Patience => options.Patience;
-
     /// <summary>Checks that changes of access have reached all regions.</summary>
     internal AccessChanges Access { get; } = new(ledger, options);
 

@@ -82,6 +82,7 @@ internal static class ApplyCommand
                 var done = new List<ApplyResult>();
                 foreach (var wish in InSteps([.. wishes.Where(w => plan.Changes.Any(c => c.Tenant == w.Name))]))
                 {
+                    await using var warning = WarnIfInterrupted(wish.Name, cancel).ConfigureAwait(false);
                     var result = await ApplyAsync(client, wish, parsed.GetValue(yes), parsed.GetValue(secrets), cancel)
                         .ConfigureAwait(false);
                     code = result.Pending.Length > 0 ? ExitCode.Partial : code;
@@ -112,6 +113,11 @@ internal static class ApplyCommand
                 return code;
             });
     }
+
+    /// <summary>Only the answer has the passwords of new credentials, and the next `fed apply` finds nothing to do for them.</summary>
+    private static CancellationTokenRegistration WarnIfInterrupted(string? tenant, CancellationToken cancel) => cancel.Register(() =>
+        Output.Say($"fed: interrupted. Tenant {tenant} may be changed in part: apply again. If it has got a credential that was not named "
+            + "above, `fed credential rotate` gives that one a password"));
 
     /// <summary>One request has time for only so many topics. Sends further ones for as long as each leaves fewer changes.</summary>
     private static async Task<ApplyResult> ApplyAsync(
@@ -175,7 +181,7 @@ internal static class ApplyCommand
 
     private static Task<ControlAnswer<ApplyResult>> SendAsync(
         ControlClient client, TenantWish[] wishes, bool isDryRun, bool confirm, CancellationToken cancel) => client.SendAsync(
-        TenantCalls.Apply(new() { Tenants = wishes, DryRun = isDryRun }, confirm), cancel);
+        TenantCalls.Apply(new() { Tenants = wishes, DryRun = isDryRun }, confirm, isInParts: !isDryRun), cancel);
 
     private static void Print(ApplyResult plan, int tenants)
     {

@@ -22,8 +22,8 @@ internal sealed record AuditedCommand(string[] Parameters, object? Body)
     // The reason is logged by itself. The lists can name several tenants, which must not see each other.
     private static readonly string[] OmittedFields = ["reason", "tenants", "ranges"];
 
-    // Apart from the reason, these only choose the members of the answer.
-    private static readonly string[] OmittedParameters = ["reason", "evidence", "staying", "steps", "registries", "records"];
+    // Apart from the reason, these only choose the members of the answer, or its time.
+    private static readonly string[] OmittedParameters = ["reason", "evidence", "staying", "steps", "registries", "records", "parts"];
 
     private static readonly JsonSerializerOptions Style = new(JsonSerializerOptions.Web)
     {

@@ -64,14 +64,14 @@ internal static class OnboardingEndpoints
 
         var tenants = options.Control.Tenants;
         var wishes = new TenantWishes(options.Region.Name, tenants.Ledger, options.Control, onboarder, tenants.Clock);
-        app.MapPost("/v1/apply", async (Caller caller, ApplyBody body, bool? confirm, CancellationToken cancel) =>
+        app.MapPost("/v1/apply", async (Caller caller, ApplyBody body, bool? confirm, bool? parts, CancellationToken cancel) =>
         {
             if (!caller.SeesAll)
             {
                 GrantPlan.CheckSelfService(caller, body.Tenants ?? []);
             }
 
-            var result = await wishes.ApplyAsync(body, caller, confirm == true, cancel).ConfigureAwait(false);
+            var result = await wishes.ApplyAsync(body, caller, confirm == true, cancel, isInParts: parts == true).ConfigureAwait(false);
             caller.NoteChanges(body.DryRun || result.Problems.Length > 0 ? [] : result.Changes.Select(static change => (change.Tenant, $"{change.Action} {change.What}")));
             return Results.Json(
                 result, ApplyJson.Default.ApplyResult, statusCode: result.Pending.Length > 0 ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);

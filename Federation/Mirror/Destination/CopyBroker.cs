@@ -22,6 +22,10 @@ internal sealed class CopyBroker(
     // Larger appends have a connection of their own, so that small ones do not wait behind them.
     private const int MaxSmallBytes = LinkFlow.MaxMainBytes / 4;
 
+    // The time limit of a request includes the wait behind the earlier ones, each of which may take a commit of the metadata log.
+    private const int OpensAtOnce = 16;
+
+    private readonly SemaphoreSlim _openPlaces = new(OpensAtOnce);
     private readonly ClusterClient _opens = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = true }.Open();
     private readonly ConcurrentDictionary<(DnsEndPoint Broker, bool IsLarge), ClusterConnection> _appends = [];
     private readonly ConcurrentDictionary<(Guid Topic, int Partition), DnsEndPoint> _leaders = [];
@@ -41,11 +45,12 @@ internal sealed class CopyBroker(
             Configs = [.. open.Configs.Select(c => new MirrorOpenRequest.ConfigEntry { Name = c.Key, Value = c.Value })],
             Proof = LinkProof.Of(secret.Span, open.TopicId, open.FencingEpoch),
         };
+        await _openPlaces.WaitAsync().ConfigureAwait(false);
         var broker = _opens.Any;
         MirrorInput answer;
         try
         {
-            using var reply = await broker.CallAsync<MirrorOpenRequest, MirrorOpenResponse>(request).ConfigureAwait(false);
+            using var reply = await OpenAtAsync(broker, request).ConfigureAwait(false);
             var ends = Ends(open, broker.Broker, reply.Message);
             var refusal = reply.Message.ErrorCode == 0 && ends.Count < reply.Message.Partitions.Count
                 ? await AskLeadersAsync(request, open, broker, ends).ConfigureAwait(false) : null;
@@ -119,6 +124,24 @@ internal sealed class CopyBroker(
         foreach (var connection in _appends.Values)
         {
             await connection.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Frees the caller's place among the opens. After a failure, the next one goes to another broker.</summary>
+    private async Task<FrameReply<MirrorOpenResponse>> OpenAtAsync(ClusterConnection broker, MirrorOpenRequest request)
+    {
+        try
+        {
+            return await broker.CallAsync<MirrorOpenRequest, MirrorOpenResponse>(request).ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            _opens.AskAnother(broker.Broker);
+            throw;
+        }
+        finally
+        {
+            _openPlaces.Release();
         }
     }
 

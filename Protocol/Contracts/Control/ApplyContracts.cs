@@ -123,7 +123,7 @@ public sealed record ApplyResult
     /// <summary>New credentials. Their passwords are shown only this once.</summary>
     public required IssuedCredential[] Credentials { get; init; }
 
-    /// <summary>How many changes of topics were not begun, because the time was over. Send the request again to continue.</summary>
+    /// <summary>With `?parts=true`: how many changes of topics were not begun. Send the request again to continue.</summary>
     public int? Remaining { get; init; }
 
     /// <summary>The line of <see cref="Pending"/> for <see cref="Remaining"/>.</summary>

@@ -27,7 +27,9 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
 
     /// <summary>The same, and notes changes of shared topics for the audit log.</summary>
     /// <param name="isConfirmed">Whether new ACLs may lock out connected applications.</param>
-    internal async Task<ApplyResult> ApplyAsync(ApplyBody body, Caller? caller, bool isConfirmed, CancellationToken cancel)
+    /// <param name="isInParts">See <see cref="TopicSteps"/>.</param>
+    internal async Task<ApplyResult> ApplyAsync(
+        ApplyBody body, Caller? caller, bool isConfirmed, CancellationToken cancel, bool isInParts = false)
     {
         var wishes = body.Tenants ?? [];
         if (wishes.Length > ApplyBody.MaxTenants)
@@ -56,7 +58,7 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
         var credentials = new List<IssuedCredential>();
         var ofSharing = new List<string>();
         var ofStandbys = new List<string>();
-        var steps = new TopicSteps(end, control.Patience, clock);
+        var steps = new TopicSteps(end, isInParts, clock);
         if (!body.DryRun && planner.Problems.Count == 0)
         {
             foreach (var tenant in planner.Tenants)

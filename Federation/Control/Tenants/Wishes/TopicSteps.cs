@@ -5,16 +5,18 @@ using Kernel.Machines;
 
 namespace Federation.Control.Tenants.Wishes;
 
-/// <summary>
-/// Carries out one request's changes of topics, step by step. It begins only those that it still has the time to wait for, and counts the
-/// others, so that the caller can send the request again. One caller at a time.
-/// </summary>
+/// <summary>Carries out one request's changes of topics, step by step. One caller at a time.</summary>
 /// <param name="end">When the request has to be answered.</param>
-/// <param name="patience">How long a change waits for its regions.</param>
-internal sealed class TopicSteps(Instant end, TimeSpan patience, Clock clock)
+/// <param name="isInParts">
+/// Whether the caller sends the request again while changes remain. Then only those begin that it has the time to wait for.
+/// </param>
+internal sealed class TopicSteps(Instant end, bool isInParts, Clock clock)
 {
     /// <summary>A region that does not answer delays each change, so many run at once. More would only delay each other.</summary>
-    internal const int AtOnce = 250;
+    internal const int AtOnce = 100;
+
+    /// <summary>A change begins only while so much time is left. It waits up to 20 s for its regions, after they have checked it.</summary>
+    private static readonly TimeSpan LeastTime = TimeSpan.FromSeconds(35);
 
     private int _begun;
 
@@ -25,7 +27,7 @@ internal sealed class TopicSteps(Instant end, TimeSpan patience, Clock clock)
     public async Task<IEnumerable<string>> RunAsync(
         IEnumerable<(string What, Func<Task<ControlOutcome>> Begin)> changes, CancellationToken cancel)
     {
-        var places = new SemaphoreSlim(AtOnce);
+        var places = new SemaphoreSlim(isInParts ? AtOnce : int.MaxValue);
         var begun = new List<Task<string?>>();
         foreach (var (what, begin) in changes)
         {
@@ -35,7 +37,7 @@ internal sealed class TopicSteps(Instant end, TimeSpan patience, Clock clock)
             }
 
             // The first ones always begin, so that each request makes progress.
-            if (Remaining > 0 || (_begun >= AtOnce && clock.Monotonic + patience > end))
+            if (Remaining > 0 || (isInParts && _begun >= AtOnce && clock.Monotonic + LeastTime > end))
             {
                 Remaining++;
                 continue;

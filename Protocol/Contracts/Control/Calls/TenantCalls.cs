@@ -23,9 +23,9 @@ internal static class TenantCalls
     public static ControlCall<TenantImportResource> Import(ImportTenantBody body) =>
         ControlCall.Post($"/v1/imports", ImportJson.Default.TenantImportResource).WithBody(body, ImportJson.Default.ImportTenantBody);
 
-    public static ControlCall<ApplyResult> Apply(ApplyBody body, bool confirm = false) =>
+    public static ControlCall<ApplyResult> Apply(ApplyBody body, bool confirm = false, bool isInParts = false) =>
         ControlCall.Post($"/v1/apply", ApplyJson.Default.ApplyResult).WithBody(body, ApplyJson.Default.ApplyBody).With("confirm", confirm)
-            .Regional(body.Tenants?.Any(LacksHome) == true);
+            .With("parts", isInParts).Regional(body.Tenants?.Any(LacksHome) == true);
 
     public static ControlCall<ExportResult> Export(string? tenant = null) =>
         ControlCall.Get($"/v1/export", ApplyJson.Default.ExportResult).With("tenant", tenant);

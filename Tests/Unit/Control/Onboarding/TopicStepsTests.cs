@@ -11,16 +11,17 @@ public class TopicStepsTests
     private static readonly ControlOutcome Done = new(FederationError.None, null, null, IsComplete: true);
 
     [Theory]
-    [InlineData(1, TopicSteps.AtOnce + 11, 0)]
-    [InlineData(30, TopicSteps.AtOnce, 11)]
-    public async Task A_change_begins_only_while_there_is_time_to_wait_for_it(int seconds, int begun, int remaining)
+    [InlineData(true, 1, TopicSteps.AtOnce + 11, 0)]
+    [InlineData(true, 30, TopicSteps.AtOnce, 11)]
+    [InlineData(false, 30, TopicSteps.AtOnce + 11, 0)]
+    public async Task In_parts_a_change_begins_only_while_there_is_time_to_wait_for_it(bool isInParts, int seconds, int begun, int remaining)
     {
         var time = new FakeTimeProvider();
         var clock = new Clock(time);
-        var steps = new TopicSteps(clock.Monotonic + TimeSpan.FromSeconds(45), patience: TimeSpan.FromSeconds(20), clock);
+        var steps = new TopicSteps(clock.Monotonic + TimeSpan.FromSeconds(45), isInParts, clock);
         var (regions, count) = (new TaskCompletionSource<ControlOutcome>(), 0);
         var first = steps.RunAsync(Changes(TopicSteps.AtOnce + 10), CancellationToken.None);
-        Assert.Equal(TopicSteps.AtOnce, count);
+        Assert.Equal(TopicSteps.AtOnce + (isInParts ? 0 : 10), count);
 
         time.Advance(TimeSpan.FromSeconds(seconds));
         regions.SetResult(Done);

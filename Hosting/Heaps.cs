@@ -9,9 +9,6 @@ namespace Hosting;
 /// </summary>
 public static partial class Heaps
 {
-    /// <summary>Each of several heaps is collected after this many bytes.</summary>
-    private const int YoungBytes = 32 * 1024 * 1024;
-
     /// <summary>How many heaps this process has.</summary>
     public static int Count =>
         GCSettings.IsServerGC && GC.GetConfigurationVariables().GetValueOrDefault("HeapCount") is long count and > 0 ? (int)count : 1;
@@ -27,8 +24,7 @@ public static partial class Heaps
         }
 
         // The runtime reads these numbers as hexadecimal. The collector's threads are not pinned, since containers share processors.
-        (string Name, int Value)[] settings =
-            [("gcServer", 1), ("GCHeapCount", count), ("GCNoAffinitize", 1), ("GCgen0size", YoungBytes), ("GCgen0MaxBudget", YoungBytes)];
+        (string Name, int Value)[] settings = [("gcServer", 1), ("GCHeapCount", count), ("GCNoAffinitize", 1)];
         try
         {
             var arguments = File.ReadAllText("/proc/self/cmdline").Split('\0')[..^1];

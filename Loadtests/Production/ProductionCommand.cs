@@ -99,15 +99,15 @@ internal sealed class ProductionCommand(ProductionOptions options)
         }
 
         // The warm-up creates the topic, whose leaders may refuse the first requests.
-        var costs = new List<double>();
-        while (!WarmUp.IsOver(costs) && costs.Count < WarmUp.MaxSteps)
+        var (costs, ceiling) = (new List<double>(), load.CostCeiling(Environment.ProcessorCount));
+        while (!WarmUp.IsOver(costs, ceiling) && costs.Count < WarmUp.MaxSteps)
         {
             var step = await RunOnceAsync(load, Math.Max(0.1, options.WarmUpSeconds), isMeasured: false).ConfigureAwait(false);
             costs.Add(step(load.CostKey));
             CostsCommand.Progress($"{servers.Place}: {load.Name}: warm-up: {load.CostKey} {costs[^1]:0.##}");
         }
 
-        var verdict = WarmUp.IsOver(costs) ? "" : ", **and still improving**";
+        var verdict = WarmUp.IsOver(costs, ceiling) ? "" : ", **and not warm yet**";
         _warmUps.Add($"{servers.Place}, {load.Name}: {costs.Count * options.WarmUpSeconds} s{verdict}");
         var rounds = new List<Func<string, double>>();
         while (rounds.Count < options.Rounds)

@@ -49,6 +49,9 @@ internal sealed record ProductionLoad(string Name, string Command, string Option
     /// <summary>The figure that falls while the servers' code is being optimized.</summary>
     public string CostKey => Command == "latency" ? CpuPercent : CpuPerGb;
 
+    /// <summary>The highest possible value of that figure.</summary>
+    public double CostCeiling(int processors) => CostKey == CpuPercent ? 100.0 * processors : double.PositiveInfinity;
+
     /// <summary>The lines of the table, from the figures of each round.</summary>
     /// <param name="others">The rounds of what it is compared with; null if that was not measured.</param>
     public IEnumerable<Figure> FiguresOf(List<Func<string, double>> rounds, string other, List<Func<string, double>>? others)

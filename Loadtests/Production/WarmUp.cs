@@ -10,8 +10,11 @@ internal static class WarmUp
     private const int StepsWithoutGain = 2;
 
     private const double LeastGain = 0.05;
+    private const double SaturatedShare = 0.7;
 
     /// <param name="costs">The processor time for the same work in each step so far.</param>
-    public static bool IsOver(IReadOnlyList<double> costs) => costs.Count > StepsWithoutGain
+    /// <param name="ceiling">The highest possible cost. Near it, a gain shortens queues and does not lower the cost.</param>
+    public static bool IsOver(IReadOnlyList<double> costs, double ceiling) => costs.Count > StepsWithoutGain
+        && costs.TakeLast(StepsWithoutGain + 1).Max() < ceiling * SaturatedShare
         && costs.TakeLast(StepsWithoutGain).Min() > costs.SkipLast(StepsWithoutGain).Min() * (1 - LeastGain);
 }

@@ -39,9 +39,10 @@ public sealed class CostTableTests
     [InlineData(false, 100.0, 100.0)]
     [InlineData(false, 100.0, 101.0, 90.0)]
     [InlineData(false, 100.0, 90.0, 91.0)]
+    [InlineData(false, 191.0, 190.0, 190.0)]
     [InlineData(true, 100.0, 90.0, 99.0, 87.0)]
     public void The_warm_up_lasts_until_two_steps_gain_nothing(bool isOver, params double[] costs) =>
-        Assert.Equal(isOver, WarmUp.IsOver(costs));
+        Assert.Equal(isOver, WarmUp.IsOver(costs, ceiling: 200));
 
     [Theory]
     [InlineData("--loads", "wider")]

@@ -66,11 +66,8 @@ internal sealed class TenantWishes(string region, IControlLedger ledger, Control
                 try
                 {
                     await ApplyAsync(tenant, steps, pending, credentials, end, cancel).ConfigureAwait(false);
-                    if (steps.Remaining > 0)
-                    {
-                        continue;
-                    }
 
+                    // Also if changes of topics remain: for the next request, the tenant is not new, and gets no default standby.
                     if (await tenant.Standbys.SetDefaultAsync(ledger, cancel).ConfigureAwait(false) is { } warning)
                     {
                         ofStandbys.Add(warning);

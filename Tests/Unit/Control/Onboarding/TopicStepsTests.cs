@@ -14,7 +14,8 @@ public class TopicStepsTests
     [InlineData(true, 1, TopicSteps.AtOnce + 11, 0)]
     [InlineData(true, 30, TopicSteps.AtOnce, 11)]
     [InlineData(false, 30, TopicSteps.AtOnce + 11, 0)]
-    public async Task In_parts_a_change_begins_only_while_there_is_time_to_wait_for_it(bool isInParts, int seconds, int begun, int remaining)
+    public async Task In_parts_a_change_begins_only_while_there_is_time_to_wait_for_it(
+        bool isInParts, int seconds, int begun, int remaining)
     {
         var time = new FakeTimeProvider();
         var clock = new Clock(time);

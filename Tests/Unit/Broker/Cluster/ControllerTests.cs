@@ -67,7 +67,7 @@ public sealed class ControllerTests
     [Fact]
     public async Task Of_two_brokers_whose_connections_close_only_the_one_without_a_process_is_fenced_early()
     {
-        // Nobody accepts the connections, as in a process that gets no processor.
+        // The slow broker listens but does not call accept. The kernel still completes the TCP handshake.
         using var slow = new TcpListener(IPAddress.Loopback, 0);
         using var dead = new Socket(SocketType.Stream, ProtocolType.Tcp);
         slow.Start();

@@ -31,7 +31,7 @@ public sealed class EventLoops : IDisposable
     /// <summary>How many threads there are.</summary>
     public int Count => _loops.Length;
 
-    /// <summary>Starts an event loop for one replica fetcher. It has no other connections, so the fetcher may block it with fsync.</summary>
+    /// <summary>Starts an event loop that serves only one replica fetcher, which may therefore block it with fsync.</summary>
     /// <param name="name">The name of its thread.</param>
     public static EventLoops CreateOwn(string name) => new(1, SocketPlatform.Native, name: name);
 
